@@ -20,13 +20,13 @@ pub(super) const KEYS: u32 = 10_000;
 
 pub(super) fn write(
     topology: &Topology<'_>,
-    copies: &Copies,
+    replication: &Copies,
     options: &ImportOptions,
     writer: &mut Writer,
 ) -> Result<(), InputError> {
-    // Under SimpleStrategy a data centre may have too few copies of a key for a local level.
-    let usual = if matches!(copies, Copies::Simple(_)) { "quorum" } else { "local_quorum" };
-    let read = options.level.as_deref().unwrap_or(usual);
+    // Under SimpleStrategy, a data centre may have too few replicas of a key for a local level.
+    let default_level = if matches!(replication, Copies::Simple(_)) { "quorum" } else { "local_quorum" };
+    let read = options.level.as_deref().unwrap_or(default_level);
     let write = options.write_level.as_deref().unwrap_or(read);
     let write_option =
         if options.write_level.is_some() || options.level.is_none() { "--write-level" } else { "--level" };
@@ -60,7 +60,7 @@ pub(super) fn write(
     writer.assume_field("keys", "clients.app.keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
     let timeout = if writer.store == Store::ScyllaDb6 { "12s, as in Java driver 3" } else { "2s, as in Java driver 4" };
     writer.assume("client timeout", timeout, "--set clients.app.timeout=…");
-    if let Copies::Named(named) = copies
+    if let Copies::Named(named) = replication
         && named.len() < topology.regions.len()
     {
         let region = topology.region(&named[0].0);
@@ -75,7 +75,7 @@ pub(super) fn write(
     Ok(())
 }
 
-/// A round trip that an option may give.
+/// A round-trip time that an option can set.
 struct RoundTrip {
     subject: &'static str,
     /// The name of the field within `network`.
@@ -101,7 +101,7 @@ const REMOTE: RoundTrip = RoundTrip {
     sigma: 0.05,
 };
 
-/// Writes the delays.
+/// Writes the network delays.
 pub(super) fn write_network(
     topology: &Topology<'_>,
     options: &ImportOptions,
@@ -113,8 +113,8 @@ pub(super) fn write_network(
     } else if options.remote_round_trip.is_some() {
         return Err(InputError::new("the files show only one data centre").field(REMOTE.option));
     }
-    for &(RoundTrip { subject, field, option, usual, sigma }, given) in &trips {
-        let trip = Span(u64::try_from(given.unwrap_or(usual).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
+    for &(RoundTrip { subject, field, option, usual: default_time, sigma }, given) in &trips {
+        let trip = Span(u64::try_from(given.unwrap_or(default_time).as_nanos()).unwrap_or(u64::MAX).min(Span::MAX.0));
         let delay = json!({ "lognormal": { "median": encoded(&Span(trip.0 / 2)), "sigma": sigma } });
         let path = format!("network.{field}");
         // A delay that is left at its default would count as assumed.

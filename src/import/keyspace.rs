@@ -1,4 +1,5 @@
-//! The keyspace and the table that a scenario stands for: copies, grace, speculative retry and read repair.
+//! Chooses the keyspace and table to simulate, and imports their replication, tombstone grace period, speculative retry
+//! and read repair.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,13 +27,13 @@ pub(super) enum Copies {
     Simple(u32),
     /// NetworkTopologyStrategy with one factor for all data centres.
     PerDataCentre(u32),
-    /// NetworkTopologyStrategy, by the names of the data centres in the files.
+    /// NetworkTopologyStrategy with a factor for each data centre, by its name in the files.
     Named(Vec<(String, u32)>),
 }
 
 type Options<'a> = BTreeMap<&'a str, &'a (SourceLine, OptionValue)>;
 
-/// The chosen keyspace and table, after all statements about them.
+/// The chosen keyspace and table, with their options after all statements are applied.
 pub(super) struct Schema<'a> {
     pub keyspace: Option<&'a str>,
     pub table: Option<&'a str>,
@@ -48,66 +49,67 @@ struct Mention<'a> {
     place: &'a SourceLine,
 }
 
-/// Keyspaces that the store or its vendor's tools create.
+/// Returns whether the store or its vendor's tools create this keyspace.
 fn is_internal(keyspace: &str) -> bool {
     const OF_SYSTEM: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
                              replicated_keys cluster_metadata metrics accord";
-    let is_of_system =
-        keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|name| name == rest));
-    keyspace == "system" || is_of_system || keyspace.starts_with("dse_")
+    let is_system = keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|name| name == rest));
+    keyspace == "system" || is_system || keyspace.starts_with("dse_")
 }
 
-/// Keyspaces in which no application has its data: those of tools for operators and of load tests, and those with a copy on every node or on
-/// one.
+/// Returns the keyspaces that hold no application data: those of operator tools and load tests, and those that are
+/// replicated to every node or to only one.
 fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
     const NAMES: &str = "OpsCenter reaper_db HiveMetaStore solr_admin cfs cfs_archive dsefs data_endpoint_auth \
                          stargate_system keyspace1 scylla_bench";
-    // Reaper's keyspace may have any name, and an application's may be called `audit`, as ScyllaDB's is.
-    let is_of_tool = |keyspace: &str, table: &str| table == "repair_run" || (keyspace, table) == ("audit", "audit_log");
+    // Match by table, since Reaper's keyspace may have any name, and an application's may be called `audit` like
+    // ScyllaDB's.
+    let is_tool_table =
+        |keyspace: &str, table: &str| table == "repair_run" || (keyspace, table) == ("audit", "audit_log");
     let is_special = |(key, class): &(String, String)| {
-        key == "class" && ["EverywhereStrategy", "LocalStrategy"].iter().any(|end| class.ends_with(end))
+        key == "class" && ["EverywhereStrategy", "LocalStrategy"].iter().any(|suffix| class.ends_with(suffix))
     };
     let names = contents.statements.iter().filter_map(|statement| {
         match (&statement.object, statement.options.get("replication")) {
             (Object::Keyspace(name), Some((_, OptionValue::Map(entries)))) if entries.iter().any(is_special) => {
                 Some(name.as_str())
             }
-            (Object::Table { keyspace, name }, _) if is_of_tool(keyspace, name) => Some(keyspace.as_str()),
+            (Object::Table { keyspace, name }, _) if is_tool_table(keyspace, name) => Some(keyspace.as_str()),
             _ => None,
         }
     });
     names.chain(NAMES.split(' ')).collect()
 }
 
-/// The options of a keyspace or table after all its statements are applied, and the location of a counter column, if
-/// any.
+/// Applies the statements about a keyspace or table. Returns the resulting options, and the location of a counter
+/// column.
 fn applied<'a>(
     statements: impl Iterator<Item = &'a Statement>,
     writer: &mut Writer,
 ) -> (Options<'a>, Option<&'a SourceLine>) {
-    let mut all = Options::new();
+    let mut merged = Options::new();
     let mut counter = None;
     let mut created = None::<&SourceLine>;
-    for Statement { verb, options, has_counter, place, .. } in statements {
+    for Statement { verb, options, has_counter, place: location, .. } in statements {
         match (verb, created) {
             (Verb::CreateIfNotExists, Some(first)) => {
-                writer.leave_out("IF NOT EXISTS", format!("it does nothing after {first}"), place);
+                writer.leave_out("IF NOT EXISTS", format!("it does nothing after {first}"), location);
                 continue;
             }
             (Verb::Create, Some(first)) => {
-                writer.leave_out("earlier CREATE", format!("{place} replaces it"), first);
-                all = Options::new();
+                writer.leave_out("earlier CREATE", format!("{location} replaces it"), first);
+                merged = Options::new();
                 counter = None;
-                created = Some(place);
+                created = Some(location);
             }
-            (Verb::Create | Verb::CreateIfNotExists, None) => created = Some(place),
-            (Verb::Drop, _) => (all, counter, created) = (Options::new(), None, None),
+            (Verb::Create | Verb::CreateIfNotExists, None) => created = Some(location),
+            (Verb::Drop, _) => (merged, counter, created) = (Options::new(), None, None),
             (Verb::Alter, _) => {}
         }
-        all.extend(options.iter().map(|(name, option)| (name.as_str(), option)));
-        counter = counter.or(has_counter.then_some(place));
+        merged.extend(options.iter().map(|(name, option)| (name.as_str(), option)));
+        counter = counter.or(has_counter.then_some(location));
     }
-    (all, counter)
+    (merged, counter)
 }
 
 impl<'a> Schema<'a> {
@@ -140,7 +142,7 @@ impl<'a> Schema<'a> {
             Some((keyspace, table)) => (Some(keyspace), Some(table)),
             None => (options.keyspace.as_deref(), options.table.as_deref()),
         };
-        let having: BTreeSet<&str> = mentions
+        let with_wanted_table: BTreeSet<&str> = mentions
             .iter()
             .filter(|mention| mention.table.is_some() && mention.table == wanted_table)
             .map(|mention| mention.keyspace)
@@ -148,11 +150,11 @@ impl<'a> Schema<'a> {
         let mut keyspaces: Vec<(&str, &SourceLine)> =
             mentions.iter().map(|mention| (mention.keyspace, mention.place)).collect();
         keyspaces.retain(|(name, _)| !name.is_empty() && (wanted_keyspace.is_some() || !is_internal(name)));
-        if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| having.contains(name)) {
-            keyspaces.retain(|(name, _)| having.contains(name));
+        if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| with_wanted_table.contains(name)) {
+            keyspaces.retain(|(name, _)| with_wanted_table.contains(name));
         }
-        let for_tools = keyspaces_of_tools(contents);
-        sort::by_key(&mut keyspaces, |(name, _)| for_tools.contains(name));
+        let tool_keyspaces = keyspaces_of_tools(contents);
+        sort::by_key(&mut keyspaces, |(name, _)| tool_keyspaces.contains(name));
         let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
         let is_inside = |name: &str| name.is_empty() || Some(name) == keyspace;
         let tables: Vec<(&str, &SourceLine)> = mentions
@@ -161,20 +163,20 @@ impl<'a> Schema<'a> {
             .filter_map(|mention| Some((mention.table?, mention.place)))
             .collect();
         let table = pick("table", &tables, wanted_table, writer)?;
-        let about = |is_chosen: &dyn Fn(&Object) -> bool| {
+        let statements_about = |is_chosen: &dyn Fn(&Object) -> bool| {
             contents.statements.iter().filter(|statement| is_chosen(&statement.object)).collect::<Vec<_>>()
         };
-        let of_keyspace = about(&|object| matches!(object, Object::Keyspace(name) if Some(name.as_str()) == keyspace));
-        let of_table = about(
+        let keyspace_statements =
+            statements_about(&|object| matches!(object, Object::Keyspace(name) if Some(name.as_str()) == keyspace));
+        let table_statements = statements_about(
             &|object| matches!(object, Object::Table { keyspace, name } if is_inside(keyspace) && Some(name.as_str()) == table),
         );
-        let (of_keyspace, _) = applied(of_keyspace.into_iter(), writer);
-        let (of_table, counter) = applied(of_table.into_iter(), writer);
-        Ok(Schema { keyspace, table, of_keyspace, of_table, counter })
+        let (keyspace_options, _) = applied(keyspace_statements.into_iter(), writer);
+        let (table_options, counter) = applied(table_statements.into_iter(), writer);
+        Ok(Schema { keyspace, table, of_keyspace: keyspace_options, of_table: table_options, counter })
     }
 
-    /// The replication factor, from the first source that gives it: the option, the keyspace, or the nodes' ownership
-    /// shares.
+    /// Returns the replication from the first source that gives it: the option, the keyspace, or the nodes' ownership.
     pub fn copies(
         &self,
         topology: &Topology<'_>,
@@ -182,46 +184,46 @@ impl<'a> Schema<'a> {
         writer: &mut Writer,
     ) -> Result<Copies, InputError> {
         let declared = match self.of_keyspace.get("replication") {
-            Some((place, value)) => Some((
-                replication(value, topology, place, writer)
-                    .map_err(|error| place.locate(error.field("replication")))?,
-                place,
+            Some((location, value)) => Some((
+                replication(value, topology, location, writer)
+                    .map_err(|error| location.locate(error.field("replication")))?,
+                location,
             )),
             None => None,
         };
         if let Some(count) = options.copies {
-            let copies = match declared {
+            let resolved = match declared {
                 Some((Copies::Named(named), _)) => {
                     Copies::Named(named.into_iter().map(|(name, _)| (name, count)).collect())
                 }
                 _ => Copies::PerDataCentre(count),
             };
-            writer.take("copies", copies.text(), "--copies");
-            return Ok(copies);
+            writer.take("copies", resolved.text(), "--copies");
+            return Ok(resolved);
         }
-        if let Some((copies, place)) = declared {
-            writer.take("copies", copies.text(), place);
-            return Ok(copies);
+        if let Some((resolved, location)) = declared {
+            writer.take("copies", resolved.text(), location);
+            return Ok(resolved);
         }
-        if let Some((copies, place)) = topology.copies_by_shares() {
+        if let Some((resolved, location)) = topology.copies_by_shares() {
             if topology.may_show_system_shares() {
-                let text = format!("{}, from the shares of nodes without data", copies.text());
+                let text = format!("{}, from the shares of nodes without data", resolved.text());
                 writer.assume_field("copies", "cluster.replication.n", text, "--copies, or the schema");
             } else {
-                writer.take("copies", format!("{}, from the sum of the shares", copies.text()), place);
+                writer.take("copies", format!("{}, from the sum of the shares", resolved.text()), location);
             }
-            return Ok(copies);
+            return Ok(resolved);
         }
         let fewest = topology.fewest_members().or(options.nodes).unwrap_or(3);
-        let copies = Copies::PerDataCentre(fewest.clamp(1, 3));
-        writer.assume_field("copies", "cluster.replication.n", copies.text(), "--copies, or the schema");
-        Ok(copies)
+        let resolved = Copies::PerDataCentre(fewest.clamp(1, 3));
+        writer.assume_field("copies", "cluster.replication.n", resolved.text(), "--copies, or the schema");
+        Ok(resolved)
     }
 
     /// Writes the options of the table.
     pub fn write_table(&self, writer: &mut Writer) -> Result<(), InputError> {
-        for (name, (place, value)) in self.of_keyspace.iter().chain(&self.of_table) {
-            let wrong = |allowed: &str| place.error("wrong value").field(*name).allowed(allowed);
+        for (name, (location, value)) in self.of_keyspace.iter().chain(&self.of_table) {
+            let invalid = |allowed: &str| location.error("wrong value").field(*name).allowed(allowed);
             let text = match value {
                 OptionValue::Plain(text) => text.to_lowercase(),
                 OptionValue::Map(entries) => entries.iter().map(|(key, value)| format!("{key}={value};")).collect(),
@@ -230,9 +232,9 @@ impl<'a> Schema<'a> {
             match *name {
                 "gc_grace_seconds" => {
                     let seconds: u32 =
-                        parse_unambiguous_count(&text).ok_or_else(|| wrong("a whole number of seconds"))?;
+                        parse_unambiguous_count(&text).ok_or_else(|| invalid("a whole number of seconds"))?;
                     let grace = time(Span(u64::from(seconds) * 1_000_000_000));
-                    writer.take_field("grace of tombstones", "cluster.deletes.tombstone.keep", grace.clone(), place);
+                    writer.take_field("grace of tombstones", "cluster.deletes.tombstone.keep", grace.clone(), location);
                     // The grace period also limits the lifetime of hints.
                     if seconds == 0 {
                         writer.set("cluster.hints", json!("off"))
@@ -241,43 +243,43 @@ impl<'a> Schema<'a> {
                     }
                 }
                 "speculative_retry" => {
-                    let hedge =
-                        hedge(&text).ok_or_else(|| wrong("99p, 10ms, MIN(99p,50ms), MAX(99p,5ms), ALWAYS or NEVER"))?;
-                    writer.take("speculative retry", &text, place);
+                    let hedge = hedge(&text)
+                        .ok_or_else(|| invalid("99p, 10ms, MIN(99p,50ms), MAX(99p,5ms), ALWAYS or NEVER"))?;
+                    writer.take("speculative retry", &text, location);
                     writer.change("cluster.reads.hedge", hedge);
                 }
-                "read_repair" if text == "blocking" => writer.take("read repair", text, place),
+                "read_repair" if text == "blocking" => writer.take("read repair", text, location),
                 "read_repair" if text == "none" => {
-                    writer.take_field("read repair", "cluster.read_repair", json!("off"), place)
+                    writer.take_field("read repair", "cluster.read_repair", json!("off"), location)
                 }
-                "read_repair" => return Err(wrong("BLOCKING or NONE")),
+                "read_repair" => return Err(invalid("BLOCKING or NONE")),
                 "read_repair_chance" | "dclocal_read_repair_chance" if is_set => {
                     writer.leave_out(
                         name,
                         format!("{text} of the reads also repair replicas that the level does not need"),
-                        place,
+                        location,
                     );
                 }
-                "default_time_to_live" if is_set => writer.leave_out(name, "values do not expire here", place),
-                "durable_writes" if text == "false" => writer.leave_out(name, "writes without a commit log", place),
-                "tablets" if !text.contains("enabled=false") => writer.leave_out(name, TABLETS, place),
+                "default_time_to_live" if is_set => writer.leave_out(name, "values do not expire here", location),
+                "durable_writes" if text == "false" => writer.leave_out(name, "writes without a commit log", location),
+                "tablets" if !text.contains("enabled=false") => writer.leave_out(name, TABLETS, location),
                 "tombstone_gc" if !text.contains("mode=timeout") => {
-                    writer.leave_out(name, "tombstones are removed after the grace period here", place);
+                    writer.leave_out(name, "tombstones are removed after the grace period here", location);
                 }
                 _ if ["replication", "gc_grace_seconds", "speculative_retry", "read_repair"].iter().any(|known| {
                     known.len().abs_diff(name.len()) <= 2 && (1..=2).contains(&strsim::osa_distance(known, name))
                 }) =>
                 {
-                    writer.leave_out("not understood", format!("the option {name}"), place);
+                    writer.leave_out("not understood", format!("the option {name}"), location);
                 }
                 _ => {}
             }
         }
-        if let Some(place) = self.counter {
+        if let Some(location) = self.counter {
             writer.leave_out(
                 "counter",
                 "last write wins does not describe counters; plain values are simulated",
-                place,
+                location,
             );
         }
         Ok(())
@@ -286,16 +288,16 @@ impl<'a> Schema<'a> {
 
 pub(super) const TABLETS: &str = "tablets do not follow the ring; copies are placed by tokens here";
 
-/// The name that was asked for, or else the first.
+/// Returns the requested name, or else the first candidate, and reports the choice.
 fn pick<'a>(
     kind: &str,
-    all: &[(&'a str, &SourceLine)],
+    candidates: &[(&'a str, &SourceLine)],
     wanted: Option<&str>,
     writer: &mut Writer,
 ) -> Result<Option<&'a str>, InputError> {
     let option = format!("--{kind}");
     let mut seen = BTreeSet::new();
-    let names: Vec<&str> = all.iter().map(|(name, _)| *name).filter(|name| seen.insert(*name)).collect();
+    let names: Vec<&str> = candidates.iter().map(|(name, _)| *name).filter(|name| seen.insert(*name)).collect();
     match (wanted, &names[..]) {
         (Some(wanted), _) => {
             let found = names
@@ -310,7 +312,7 @@ fn pick<'a>(
             return Ok(found.copied());
         }
         (None, []) => {}
-        (None, [only]) => writer.take(kind, only, all[0].1),
+        (None, [only]) => writer.take(kind, only, candidates[0].1),
         (None, [first, others @ ..]) => writer.assume(kind, format!("{first}, and not {}", listed(others)), &option),
     }
     Ok(names.first().copied())
@@ -319,7 +321,7 @@ fn pick<'a>(
 fn replication(
     value: &OptionValue,
     topology: &Topology<'_>,
-    place: &SourceLine,
+    location: &SourceLine,
     writer: &mut Writer,
 ) -> Result<Copies, InputError> {
     let OptionValue::Map(entries) = value else { return Err(InputError::new("needs a map with 'class'")) };
@@ -328,14 +330,14 @@ fn replication(
     }
     let class = entries.iter().find(|(key, _)| key == "class").and_then(|(_, class)| class.rsplit('.').next());
     let mut named = Vec::new();
-    let mut others = None;
+    let mut default_factor = None;
     for (key, text) in entries.iter().filter(|(key, _)| key != "class") {
         if let Some(list) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             let racks: BTreeSet<&str> = list.split(',').filter(|rack| !rack.is_empty()).collect();
             if !racks.is_empty() && racks != topology.racks(key) {
                 let text =
                     format!("the copies of {key} are only in {}; here all of its racks hold data", listed(&racks));
-                writer.leave_out("list of racks", text, place);
+                writer.leave_out("list of racks", text, location);
             }
             named.push((key.clone(), racks.len() as u32));
             continue;
@@ -344,28 +346,35 @@ fn replication(
         let count = parse_unambiguous_count::<u8>(total)
             .ok_or_else(|| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
-            writer.leave_out("transient replicas", format!("all {count} replicas of {key} are full ones here"), place);
+            writer.leave_out(
+                "transient replicas",
+                format!("all {count} replicas of {key} are full ones here"),
+                location,
+            );
         }
         if key == "replication_factor" {
-            others = Some(u32::from(count))
+            default_factor = Some(u32::from(count))
         } else {
             named.push((key.clone(), u32::from(count)))
         }
     }
-    match (class, others) {
+    match (class, default_factor) {
         (Some("SimpleStrategy"), Some(count)) => Ok(Copies::Simple(count)),
         (Some("NetworkTopologyStrategy"), Some(count)) if named.is_empty() => Ok(Copies::PerDataCentre(count)),
         (Some("NetworkTopologyStrategy"), _) if !named.is_empty() => {
             let known = topology.data_centres();
-            for name in known.iter().filter(|name| named.iter().all(|(listed, _)| listed != *name)).collect::<Vec<_>>()
+            for name in known
+                .iter()
+                .filter(|name| named.iter().all(|(named_centre, _)| named_centre != *name))
+                .collect::<Vec<_>>()
             {
-                named.extend(others.map(|count| (name.to_string(), count)));
+                named.extend(default_factor.map(|count| (name.to_string(), count)));
             }
-            if let Some(count) = others
+            if let Some(count) = default_factor
                 && known.is_empty()
             {
                 let text = format!("{count} in every other data centre; add `nodetool status`, which names them");
-                writer.leave_out("replication_factor", text, place);
+                writer.leave_out("replication_factor", text, location);
             }
             named.retain(|(_, count)| *count > 0);
             // Output that names no data centre belongs to the keyspace's only data centre.
@@ -399,7 +408,7 @@ impl Copies {
         }
     }
 
-    /// The most copies that a data centre may have to hold.
+    /// Returns the largest number of replicas that a data centre may have to hold.
     pub fn most(&self) -> u32 {
         match self {
             Copies::Simple(count) | Copies::PerDataCentre(count) => *count,
@@ -408,7 +417,7 @@ impl Copies {
     }
 }
 
-/// `cluster.reads.hedge` for a value of `speculative_retry` in lower case.
+/// Converts a lowercase `speculative_retry` value into `cluster.reads.hedge`.
 fn hedge(text: &str) -> Option<Json> {
     let text = text.replace(' ', "");
     match text.strip_suffix(')').and_then(|call| call.split_once('(')) {

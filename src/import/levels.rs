@@ -6,7 +6,8 @@ use crate::scenario::levels::Demands;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 
-/// SimpleStrategy ignores data centres, so a key may have fewer local replicas than a local level requires.
+/// Returns a warning for the read and the write level if a key may have fewer local replicas than the level requires.
+/// That can happen under SimpleStrategy, which ignores data centres.
 pub(super) fn warnings(spec: &Spec) -> Vec<Finding> {
     if spec.cluster.replication.per_region.is_some() {
         return Vec::new();

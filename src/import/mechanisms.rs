@@ -1,4 +1,5 @@
-//! The fields that `cassandra.yaml` gives: timeouts, hints, the snitch, the detector, workers and the commit log.
+//! Imports the settings of `cassandra.yaml`: timeouts, hints, the snitch, the failure detector, workers and the commit
+//! log.
 
 use std::collections::BTreeSet;
 
@@ -26,14 +27,14 @@ const FIELDS: [(&str, &str, &str); 10] = [
     ("native_transport_timeout", "timeout from arrival", "cluster.coordination.admission.timeout"),
 ];
 
-/// Settings for mechanisms that the model of ScyllaDB does not have.
+/// Returns whether a setting is for a mechanism that the ScyllaDB model does not have.
 fn is_cassandra_only(name: &str) -> bool {
     ["dynamic_snitch", "phi_", "concurrent_", "hinted_handoff_throttle", "native_transport_", "disk_failure_"]
         .iter()
         .any(|prefix| name.starts_with(prefix))
 }
 
-/// A setting in the first file that has it.
+/// Returns a setting from the first file that has it.
 pub(super) fn setting<'a>(contents: &'a Contents, name: &str) -> Option<&'a Setting> {
     contents.settings.iter().find_map(|settings| settings.values.get(name))
 }
@@ -112,21 +113,22 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     report_unused(contents, writer);
 }
 
-/// Writes have as many workers as reads unless a scenario says otherwise, while Cassandra's two settings are independent.
+/// Writes the number of write workers. A scenario defaults to as many as for reads, whereas Cassandra's two settings
+/// are independent.
 fn write_workers(contents: &Contents, writer: &mut Writer) {
-    let usual = writer.default("cluster.storage.workers");
+    let default_workers = writer.default("cluster.storage.workers");
     let [reads, writes] = ["concurrent_reads", "concurrent_writes"].map(|name| setting(contents, name));
-    let [for_reads, for_writes] = [reads, writes].map(|found| found.map_or(usual.clone(), value));
+    let [read_workers, write_worker_count] = [reads, writes].map(|found| found.map_or(default_workers.clone(), value));
     if let Some(found) = writes {
-        writer.take("write workers", &for_writes, &found.place);
+        writer.take("write workers", &write_worker_count, &found.place);
     }
-    if for_writes != for_reads {
-        writer.change("cluster.storage.write_workers", for_writes);
+    if write_worker_count != read_workers {
+        writer.change("cluster.storage.write_workers", write_worker_count);
     }
 }
 
-/// `native_transport_timeout` came with Cassandra 4.1.6. A file with the names from before 4.1 is most likely of a
-/// version that has no such limit.
+/// Disables the admission timeout for old configuration files. `native_transport_timeout` was added in Cassandra 4.1.6,
+/// and a file with names from before 4.1 is most likely from a version without it.
 fn timeout_from_arrival(contents: &Contents, writer: &mut Writer) {
     const PATH: &str = "cluster.coordination.admission.timeout";
     if let Some(found) = setting(contents, "native_transport_timeout")
@@ -150,12 +152,14 @@ fn timeout_from_arrival(contents: &Contents, writer: &mut Writer) {
 /// Reports the unused settings: those that the model has no mechanism for, and those that another file overrides.
 fn report_unused(contents: &Contents, writer: &mut Writer) {
     for settings in &contents.settings {
-        let foreign =
+        let cassandra_only =
             settings.values.iter().filter(|(name, _)| writer.store == Store::ScyllaDb6 && is_cassandra_only(name));
-        let foreign: Vec<&Setting> = foreign.map(|(_, found)| found).collect();
-        if let Some(first) = foreign.first() {
-            let text =
-                format!("the model of ScyllaDB has no use for {}", listed(foreign.iter().map(|setting| &setting.key)));
+        let cassandra_only: Vec<&Setting> = cassandra_only.map(|(_, found)| found).collect();
+        if let Some(first) = cassandra_only.first() {
+            let text = format!(
+                "the model of ScyllaDB has no use for {}",
+                listed(cassandra_only.iter().map(|setting| &setting.key))
+            );
             writer.leave_out("Cassandra's settings", text, &first.place);
         }
         for (name, found) in &settings.values {
@@ -165,9 +169,9 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
         }
     }
     let unsimulated = || contents.settings.iter().flat_map(|settings| &settings.unsimulated);
-    if let Some((_, place)) = unsimulated().next() {
+    if let Some((_, location)) = unsimulated().next() {
         let keys: BTreeSet<&str> = unsimulated().map(|(key, _)| key.as_str()).collect();
-        writer.leave_out("other settings", truncated_list(keys, 40), place);
+        writer.leave_out("other settings", truncated_list(keys, 40), location);
     }
     if contents.settings.iter().all(|settings| settings.values.is_empty()) {
         writer.assume("timeouts and hints", "the store's defaults", "cassandra.yaml");
@@ -184,7 +188,7 @@ fn value(setting: &Setting) -> Json {
     }
 }
 
-/// Cassandra takes 0 for no limit.
+/// Converts a throughput setting, where 0 means unlimited, as in Cassandra.
 fn throughput(setting: &Setting) -> Json {
     match setting.value {
         SettingValue::Count(bytes @ 1..) => encoded(&Throughput(bytes)),

@@ -1,4 +1,6 @@
-//! Writes a scenario from the contents that the module `read` has parsed, and reports the source of each value.
+//! Generates a scenario from the files of a Cassandra or ScyllaDB cluster, and reports the source of each value.
+//!
+//! The `read` module parses the files. The other modules each write one part of the scenario.
 
 mod clients;
 mod keyspace;
@@ -92,53 +94,53 @@ pub struct Findings {
 pub struct Imported {
     /// The text of the scenario file.
     pub text: String,
-    /// What was taken, assumed and left out.
+    /// The report of what was taken, assumed and not simulated.
     pub findings: Findings,
-    /// The files with latencies of whole requests.
+    /// The files that contain end-to-end request latencies.
     pub measured_files: Vec<String>,
-    /// The delays that are assumed, by the names that `fit` takes.
+    /// The delays that had to be assumed, under the names that `fit` accepts.
     pub unknown_delays: Vec<&'static str>,
 }
 
 const STORES: [(&str, Store); 3] =
     [("cassandra", Store::Cassandra41), ("cassandra-5.0", Store::Cassandra50), ("scylladb", Store::ScyllaDb6)];
 
-/// Writes the scenario, and checks that it runs.
+/// Generates the scenario, and checks that it is valid.
 ///
 /// # Errors
-/// The files contradict each other or the options, or describe no cluster that can be simulated.
+/// Returns an error if the files contradict each other or the options, or describe no cluster that can be simulated.
 pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, InputError> {
     contents.check()?;
     let mut findings = Findings::default();
     let mut writer = Writer::new(store(contents, options, &mut findings)?, findings);
     let schema = Schema::choose(contents, options, &mut writer)?;
     let mut topology = Topology::from_contents(contents, &mut writer)?;
-    let copies = schema.copies(&topology, options, &mut writer)?;
-    topology.complete(&copies, options, &mut writer)?;
-    topology.write(&copies, contents, &mut writer)?;
-    topology.write_data(&copies, &mut writer);
-    clients::write(&topology, &copies, options, &mut writer)?;
+    let replication = schema.copies(&topology, options, &mut writer)?;
+    topology.complete(&replication, options, &mut writer)?;
+    topology.write(&replication, contents, &mut writer)?;
+    topology.write_data(&replication, &mut writer);
+    clients::write(&topology, &replication, options, &mut writer)?;
     workload::write(&contents.workload, &mut writer)?;
     mechanisms::write(contents, &mut writer);
     schema.write_table(&mut writer)?;
     storage::write(contents, &schema, &mut writer);
     clients::write_network(&topology, options, &mut writer)?;
 
-    let (printed, place) = topology.printed_shares().unzip();
+    let (printed, location) = topology.printed_shares().unzip();
     let printed = printed.unwrap_or_default();
     let loaded = written(&writer, options)?.1;
     let mut shares = Shares::new(&loaded, &printed)?;
     let sets_ring = options.set.iter().any(|(path, _)| path.to_lowercase().starts_with("cluster.ring"));
-    let placed = if sets_ring { None } else { shares.as_ref().and_then(Shares::tokens) };
-    if let Some(ring) = placed.clone() {
+    let fitted_ring = if sets_ring { None } else { shares.as_ref().and_then(Shares::tokens) };
+    if let Some(ring) = fitted_ring.clone() {
         writer.set("cluster.ring", ring);
         shares = Shares::new(&written(&writer, options)?.1, &printed)?;
     }
-    topology.report_token_positions(placed.is_some(), contents, &mut writer);
-    if let Some((shares, place)) = shares.zip(place)
-        && (topology.has_tokens || placed.is_some())
+    topology.report_token_positions(fitted_ring.is_some(), contents, &mut writer);
+    if let Some((shares, location)) = shares.zip(location)
+        && (topology.has_tokens || fitted_ring.is_some())
     {
-        shares.compare(placed.is_some(), place, &mut writer);
+        shares.compare(fitted_ring.is_some(), location, &mut writer);
     }
     report_unused(contents, &mut writer);
     for (path, value) in &options.set {
@@ -159,7 +161,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     Ok(Imported { text, findings: writer.findings, measured_files, unknown_delays: unknown.collect() })
 }
 
-/// Applies the overrides, and returns the scenario both as text and loaded.
+/// Applies the overrides, and returns the scenario both as text and in loaded form.
 fn written(writer: &Writer, options: &ImportOptions) -> Result<(String, Loaded), InputError> {
     let source = Memory::new("cluster.json", &layout::text(&writer.scenario()));
     let text = rewritten(&source, &options.set, None).map_err(invalid_scenario)?;
@@ -175,41 +177,43 @@ fn invalid_scenario(errors: Errors) -> InputError {
 
 /// Reports the content that the readers have skipped or not understood.
 fn report_unused(contents: &Contents, writer: &mut Writer) {
-    if let Some((version, place)) = &contents.version {
-        writer.leave_out("release", format!("{version}; the rules are those of the store above"), place);
+    if let Some((version, location)) = &contents.version {
+        writer.leave_out("release", format!("{version}; the rules are those of the store above"), location);
     }
-    for (subject, text, place) in &contents.left_out {
-        writer.leave_out(subject, text, place);
+    for (subject, text, location) in &contents.left_out {
+        writer.leave_out(subject, text, location);
     }
     for file in &contents.skipped {
         writer.leave_out("skipped file", "nothing in it is recognised", file);
     }
-    for places in contents.unread.chunk_by(|left, right| left.file == right.file) {
-        let lines = listed(places.iter().map(|place| place.line).collect::<std::collections::BTreeSet<_>>());
-        writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &places[0]);
+    for locations in contents.unread.chunk_by(|left, right| left.file == right.file) {
+        let lines = listed(locations.iter().map(|location| location.line).collect::<std::collections::BTreeSet<_>>());
+        writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &locations[0]);
     }
 }
 
+/// Determines the store from `--store`, or else from clues in the files, and reports the choice.
 fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) -> Result<Store, InputError> {
-    let options_of_tables = contents.statements.iter().flat_map(|statement| &statement.options);
-    let mut in_schema = options_of_tables.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
+    let schema_options = contents.statements.iter().flat_map(|statement| &statement.options);
+    let mut in_schema = schema_options.filter(|(name, _)| ["tablets", "tombstone_gc"].contains(&name.as_str()));
     let in_settings = contents.settings.iter().find_map(|settings| settings.scylladb.as_ref());
-    let sign = in_settings.or_else(|| in_schema.next().map(|(_, (place, _))| place));
+    let scylladb_clue = in_settings.or_else(|| in_schema.next().map(|(_, (location, _))| location));
     // Only Cassandra has the new names, and ScyllaDB's own file has settings that Cassandra's lacks.
-    let of_cassandra = contents.settings.iter().find(|settings| settings.is_whole);
+    let complete_settings = contents.settings.iter().find(|settings| settings.is_whole);
     // ScyllaDB also has a release 5, but its manifests already identify the store as ScyllaDB.
-    let of_five = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
-    let of_five =
-        of_five.map(|(_, place)| place).or(contents.settings.iter().find_map(|setting| setting.cassandra_5.as_ref()));
-    let (store, source, list) = match (&options.store, sign, of_five, of_cassandra) {
+    let cassandra_5_clue = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
+    let cassandra_5_clue = cassandra_5_clue
+        .map(|(_, location)| location)
+        .or(contents.settings.iter().find_map(|setting| setting.cassandra_5.as_ref()));
+    let (store, source, list) = match (&options.store, scylladb_clue, cassandra_5_clue, complete_settings) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();
             let known = STORES.iter().find(|(word, store)| *word == lower || writer::encoded(store) == json!(lower));
             let unknown = || InputError::unknown("store", name, STORES.map(|(word, _)| word)).field("--store");
             (known.ok_or_else(unknown)?.1, "--store".into(), &mut findings.taken)
         }
-        (None, Some(place), ..) => (Store::ScyllaDb6, place.to_string(), &mut findings.taken),
-        (None, None, Some(place), _) => (Store::Cassandra50, place.to_string(), &mut findings.taken),
+        (None, Some(location), ..) => (Store::ScyllaDb6, location.to_string(), &mut findings.taken),
+        (None, None, Some(location), _) => (Store::Cassandra50, location.to_string(), &mut findings.taken),
         (None, None, None, Some(settings)) => (Store::Cassandra41, settings.place.to_string(), &mut findings.taken),
         (None, None, None, None) => (Store::Cassandra41, "--store".into(), &mut findings.assumed),
     };

@@ -18,15 +18,15 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::levels::Replicas;
 use crate::scenario::spec::TokenChoice;
 
-/// How far a printed share may be from the true one, in per cent.
+/// The maximum rounding error of a printed share, in percentage points.
 pub(super) const ROUNDING: f64 = 0.0501;
 
-/// The most tokens per node that are placed explicitly. With more, random tokens are nearly even, and the list would be
-/// too long for a file.
+/// The maximum number of tokens per node to place explicitly. With more, random tokens are nearly even, and the list
+/// would be too long for a file.
 const PER_NODE_MAX: u32 = 64;
 const TOKENS_MAX: usize = 1 << 14;
 
-/// The ring of a scenario beside the printed shares of its members.
+/// The ring of a scenario, with the ownership shares that `nodetool` printed for its members.
 pub(super) struct Shares<'a> {
     /// The printed share of each member, in per cent.
     printed: &'a [f64],
@@ -41,18 +41,25 @@ impl<'a> Shares<'a> {
     /// Returns `None` unless each member has a printed share.
     ///
     /// # Errors
-    /// No run can be built from the scenario.
+    /// Returns an error if no run can be built from the scenario.
     pub fn new(loaded: &Loaded, printed: &'a [f64]) -> Result<Option<Shares<'a>>, InputError> {
-        // Tokens that are allocated would look like given ones.
+        // Allocated tokens would be indistinguishable from explicit ones.
         let spec = &mut loaded.settings[0].spec.clone();
         spec.cluster.placement.tokens = TokenChoice::Random;
-        let built = run_config(spec, 1, &loaded.files).map_err(|wrong| InputError::new(wrong.join("\n")))?;
+        let built = run_config(spec, 1, &loaded.files).map_err(|errors| InputError::new(errors.join("\n")))?;
         let per_region = Replicas::of(spec, &built.world).per_region;
         let config = built.config.ring;
-        let copies = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };
-        let holds = |node: &NodeId| config.nodes[node.index()].capacity > 0.0;
-        let is_whole = printed.len() == config.initial_members.len() && config.initial_members.iter().all(holds);
-        Ok(is_whole.then_some(Shares { printed, config, per_region, names: built.config.node_names, copies }))
+        let replicas = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };
+        let holds_data = |node: &NodeId| config.nodes[node.index()].capacity > 0.0;
+        let is_complete =
+            printed.len() == config.initial_members.len() && config.initial_members.iter().all(holds_data);
+        Ok(is_complete.then_some(Shares {
+            printed,
+            config,
+            per_region,
+            names: built.config.node_names,
+            copies: replicas,
+        }))
     }
 
     fn ring(&self, config: Config) -> (Layout, Ring) {
@@ -66,17 +73,18 @@ impl<'a> Shares<'a> {
         (layout, ring)
     }
 
-    /// The shares of the members in per cent.
+    /// Returns each member's share of the scenario's ring, in per cent.
     fn simulated_shares(&self) -> Vec<f64> {
         let (layout, ring) = self.ring(self.config.clone());
         shares_any(&layout, &ring, self.copies).into_iter().map(|share| 100.0 * share).collect()
     }
 
-    fn are_printed(&self, shares: &[f64], within: f64) -> bool {
-        shares.iter().zip(self.printed).all(|(share, printed)| (share - printed).abs() <= within)
+    fn are_printed(&self, shares: &[f64], tolerance: f64) -> bool {
+        shares.iter().zip(self.printed).all(|(share, printed)| (share - printed).abs() <= tolerance)
     }
 
-    /// A `cluster.ring` with explicit tokens that reproduce the printed shares, to replace random tokens that do not.
+    /// Returns a `cluster.ring` with explicit tokens that reproduce the printed shares, to replace random tokens that
+    /// do not.
     pub fn tokens(&self) -> Option<Json> {
         let RingKind::RandomTokens { per_node } = self.config.kind else { return None };
         if per_node > PER_NODE_MAX || per_node as usize * self.printed.len() > TOKENS_MAX {
@@ -90,18 +98,19 @@ impl<'a> Shares<'a> {
         let owners = self.order(per_node);
         let mut tokens = vec![Vec::new(); self.names.len()];
         let mut end = 0.0;
-        for (at, (owner, length)) in owners.iter().zip(self.lengths(&owners)).enumerate() {
+        for (index, (owner, length)) in owners.iter().zip(self.lengths(&owners)).enumerate() {
             // Positions are rounded to millionths of a degree to keep the file short. No two tokens get the same
             // position.
             end += length;
-            let position = (end * (360e6 - 1.0 - owners.len() as f64)) as usize + at;
+            let position = (end * (360e6 - 1.0 - owners.len() as f64)) as usize + index;
             tokens[owner.index()].push(json!(format!("{}.{:06}deg", position / 1_000_000, position % 1_000_000)));
         }
         let named = self.names.iter().cloned().zip(tokens).filter(|(_, tokens)| !tokens.is_empty());
-        Some(json!({ "tokens": Map::from_iter(named.map(|(name, own)| (name, Json::Array(own)))) }))
+        Some(json!({ "tokens": Map::from_iter(named.map(|(name, node_tokens)| (name, Json::Array(node_tokens)))) }))
     }
 
-    /// The owners of all tokens around the ring. Racks alternate, and the nodes of each come in random order.
+    /// Returns the owners of all tokens in ring order. Racks alternate, and the nodes of each rack come in random
+    /// order.
     fn order(&self, per_node: u32) -> Vec<NodeId> {
         let mut racks: BTreeMap<u32, Vec<NodeId>> = BTreeMap::new();
         for &node in &self.config.initial_members {
@@ -115,8 +124,9 @@ impl<'a> Shares<'a> {
                 if per_node > 1 {
                     stream.shuffle(nodes);
                 }
-                round
-                    .extend(nodes.iter().enumerate().map(|(at, node)| ((at as f64 + 0.5) / nodes.len() as f64, *node)));
+                round.extend(
+                    nodes.iter().enumerate().map(|(index, node)| ((index as f64 + 0.5) / nodes.len() as f64, *node)),
+                );
             }
             sort::by(&mut round, |left, right| left.0.total_cmp(&right.0));
             owners.extend(round.into_iter().map(|(_, node)| node));
@@ -124,12 +134,13 @@ impl<'a> Shares<'a> {
         owners
     }
 
-    /// The share of the range that ends at each token, by iterative scaling. The replicas of a range follow from the order.
+    /// Fits the length of the range that ends at each token, as a fraction of the ring, by iterative scaling. The
+    /// replicas of a range follow from the order of `owners`.
     fn lengths(&self, owners: &[NodeId]) -> Vec<f64> {
         const WORK_MAX: usize = 1 << 20;
         let mut tokens: BTreeMap<NodeId, Vec<u128>> = BTreeMap::new();
-        for (owner, at) in owners.iter().zip(1..) {
-            tokens.entry(*owner).or_default().push(at);
+        for (owner, index) in owners.iter().zip(1..) {
+            tokens.entry(*owner).or_default().push(index);
         }
         let members = &self.config.initial_members;
         let (layout, ring) = self.ring(Config { kind: RingKind::Tokens(tokens), ..self.config.clone() });
@@ -166,21 +177,21 @@ impl<'a> Shares<'a> {
     }
 
     /// Reports whether the scenario's ring has the printed shares.
-    pub fn compare(&self, are_placed: bool, place: &SourceLine, writer: &mut Writer) {
+    pub fn compare(&self, are_fitted: bool, location: &SourceLine, writer: &mut Writer) {
         let shares = self.simulated_shares();
         let name = |node: &NodeId| &self.names[node.index()];
         let text = listed(
             self.config.initial_members.iter().zip(&shares).map(|(node, share)| format!("{} {share:.2}%", name(node))),
         );
-        if self.are_printed(&shares, if are_placed { 2.0 * ROUNDING } else { ROUNDING }) {
-            writer.take("shares", format!("{text}, as printed"), place);
+        if self.are_printed(&shares, if are_fitted { 2.0 * ROUNDING } else { ROUNDING }) {
+            writer.take("shares", format!("{text}, as printed"), location);
         } else {
-            let hint = if are_placed {
+            let hint = if are_fitted {
                 "add `nodetool ring`"
             } else {
                 "are they of another keyspace or strategy, or are rows missing?"
             };
-            writer.leave_out("shares", format!("{text} here; the printed ones differ: {hint}"), place);
+            writer.leave_out("shares", format!("{text} here; the printed ones differ: {hint}"), location);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Service times from `nodetool tablehistograms`.
+//! Imports storage service times from `nodetool tablehistograms`.
 
 use serde_json::{Value as Json, json};
 
@@ -14,7 +14,7 @@ use crate::scenario::spec::ValueOrigin;
 /// The measured maximum is assumed to occur once in this many accesses, since nodetool does not print their count.
 const RARITY_OF_MAX: f64 = 1e5;
 
-/// Writes the service times.
+/// Writes the read and write service times, assuming typical values if none were measured.
 pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Writer) {
     let name = |table: &'_ Histograms| match &table.subject {
         Subject::Storage(name) => Some(name.clone()),
@@ -23,9 +23,9 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
     let is_chosen =
         |(keyspace, table): (String, String)| schema.keyspace == Some(&keyspace) && schema.table == Some(&table);
     let storage_tables: Vec<&Histograms> = contents.histograms.iter().filter(|table| name(table).is_some()).collect();
-    let of_table = storage_tables.iter().find(|table| name(table).flatten().is_some_and(is_chosen));
+    let chosen_table = storage_tables.iter().find(|table| name(table).flatten().is_some_and(is_chosen));
     // If there is only one table, it is used whatever its name.
-    let table = of_table
+    let table = chosen_table
         .or(storage_tables.iter().find(|table| storage_tables.len() == 1 || name(table) == Some(None)))
         .copied();
     if let Some(other) = storage_tables.iter().find(|other| table.is_none_or(|table| table.place != other.place)) {
@@ -47,9 +47,9 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
                 let [first, last] = ends.map(|(fraction, value)| {
                     format!("P{} {}", (fraction * 1e4).round() / 100.0, shown(&encoded(&value)))
                 });
-                let of =
+                let table_suffix =
                     name(table).flatten().map_or(String::new(), |(keyspace, table)| format!(", of {keyspace}.{table}"));
-                writer.take(&subject, format!("{first} to {last}{of}"), &table.place);
+                writer.take(&subject, format!("{first} to {last}{table_suffix}"), &table.place);
             }
             None => {
                 writer.set(&path, json!({ "lognormal": { "median": typical, "sigma": 0.5 } }));
@@ -73,21 +73,23 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
     }
 }
 
-/// A straight line from the last percentile to the maximum would make one access in a thousand almost that slow.
+/// Returns the quantile points of a column, with a power law from the last percentile to the maximum. A straight line
+/// would make one access in a thousand almost as slow as the maximum.
 fn points(column: &Percentiles) -> Json {
     let first = column.points[0].1;
-    let (last_at, last) = column.points[column.points.len() - 1];
+    let (last_fraction, last) = column.points[column.points.len() - 1];
     let max = column.max.unwrap_or(last);
-    let beyond =
-        [0.99, 0.997, 0.999, 0.9999].into_iter().filter(|fraction| *fraction > last_at && max > last).map(|fraction| {
-            let share = ln((1.0 - last_at) / (1.0 - fraction)) / ln((1.0 - last_at) * RARITY_OF_MAX);
-            let value = last.0 as f64 * pow(max.0 as f64 / last.0 as f64, share);
+    let tail = [0.99, 0.997, 0.999, 0.9999].into_iter().filter(|fraction| *fraction > last_fraction && max > last).map(
+        |fraction| {
+            let exponent = ln((1.0 - last_fraction) / (1.0 - fraction)) / ln((1.0 - last_fraction) * RARITY_OF_MAX);
+            let value = last.0 as f64 * pow(max.0 as f64 / last.0 as f64, exponent);
             (fraction, Span((value / 1e3).round() as u64 * 1_000).clamp(last, max))
-        });
-    let all = [(0.0, column.min.unwrap_or(first))]
+        },
+    );
+    let quantiles = [(0.0, column.min.unwrap_or(first))]
         .into_iter()
         .chain(column.points.iter().copied())
-        .chain(beyond)
+        .chain(tail)
         .chain([(1.0, max)]);
-    all.map(|(fraction, value)| json!([encoded(&fraction), encoded(&value)])).collect()
+    quantiles.map(|(fraction, value)| json!([encoded(&fraction), encoded(&value)])).collect()
 }

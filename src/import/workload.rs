@@ -1,4 +1,5 @@
-//! Clients from the properties of YCSB's `CoreWorkload`, with its defaults. An option of `import` takes precedence.
+//! Imports clients from the properties of YCSB's `CoreWorkload`, using its defaults. Options of `import` take
+//! precedence.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -17,20 +18,20 @@ use crate::scenario::text::excerpt;
 
 /// More records would take gigabytes, and a run touches only a few of them.
 const RECORDS_MAX: u64 = 10_000_000;
-/// The most unused properties of a file that are named.
+/// The maximum number of a file's unused properties that the report names.
 const LISTED_MAX: usize = 100;
 /// YCSB divides proportions by their sum, so percentages work too.
 const PROPORTION_MAX: f64 = 100.0;
 const DISTRIBUTIONS: [&str; 5] = ["uniform", "zipfian", "latest", "hotspot", "sequential"];
 
-/// Replaces the assumptions about clients by the workload's properties. Each property is used, listed in the report, or
-/// an error.
-pub(super) fn write(all: &[Property], writer: &mut Writer) -> Result<(), InputError> {
-    if all.is_empty() {
+/// Replaces the assumptions about clients with the workload's properties. Each property is either used, listed in the
+/// report, or an error.
+pub(super) fn write(properties: &[Property], writer: &mut Writer) -> Result<(), InputError> {
+    if properties.is_empty() {
         return Ok(());
     }
-    // As in YCSB, the last value of a name counts.
-    let by_name = all.iter().map(|property| (property.name.as_str(), property)).collect();
+    // As in YCSB, the last value of a property wins.
+    let by_name = properties.iter().map(|property| (property.name.as_str(), property)).collect();
     let mut workload = Workload { by_name, used: BTreeSet::new(), writer };
     workload.check_class()?;
     workload.write_mix()?;
@@ -38,7 +39,7 @@ pub(super) fn write(all: &[Property], writer: &mut Writer) -> Result<(), InputEr
     workload.write_size()?;
     workload.write_load()?;
     workload.write_levels();
-    workload.report_unused_properties(all);
+    workload.report_unused_properties(properties);
     Ok(())
 }
 
@@ -66,7 +67,7 @@ impl<'a> Workload<'a> {
         self.get(name).map(|property| property.value.eq_ignore_ascii_case(value))
     }
 
-    /// The file and line of the first of these properties that is given.
+    /// Returns the file and line of the first of these properties that is set.
     fn source(&self, names: &[&str]) -> String {
         let given = names.iter().find_map(|name| self.by_name.get(name));
         given.map_or("YCSB's default".into(), |property| property.place.to_string())
@@ -78,10 +79,10 @@ impl<'a> Workload<'a> {
         parse_unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
     }
 
-    fn number(&mut self, name: &str, default: f64, most: f64) -> Result<f64, InputError> {
+    fn number(&mut self, name: &str, default: f64, max: f64) -> Result<f64, InputError> {
         let Some(property) = self.get(name) else { return Ok(default) };
-        let number = property.value.parse().ok().filter(|number| (0.0..=most).contains(number));
-        number.ok_or_else(|| property.error("not a number in range").allowed(format!("0 to {most}")))
+        let number = property.value.parse().ok().filter(|number| (0.0..=max).contains(number));
+        number.ok_or_else(|| property.error("not a number in range").allowed(format!("0 to {max}")))
     }
 
     fn leave_out(&mut self, subject: &str, text: &str, names: &[&str]) {
@@ -114,19 +115,19 @@ impl<'a> Workload<'a> {
         for (weight, name) in weights.iter_mut().zip(NAMES) {
             *weight = self.number(name, *weight, PROPORTION_MAX)?;
         }
-        let [read, update, insert, cycle] = weights;
+        let [read, update, insert, read_modify_write] = weights;
         let total = weights.iter().sum::<f64>();
         if total == 0.0 {
             return Err(self.by_name[NAMES[0]].error("all proportions are 0").hint("give one a share"));
         }
         // YCSB's update writes without reading.
-        let mix = [("get", read), ("put", update + insert), ("update", cycle)];
+        let mix = [("get", read), ("put", update + insert), ("update", read_modify_write)];
         let mix = mix.iter().filter(|(_, weight)| *weight > 0.0);
         let mix = mix.map(|(op, weight)| (*op, (weight / total * 1e9).round() / 1e9));
-        self.writer.set("clients.0.mix", mix.clone().map(|(op, part)| (op, encoded(&part))).collect());
+        self.writer.set("clients.0.mix", mix.clone().map(|(op, fraction)| (op, encoded(&fraction))).collect());
         self.take(
             "mix",
-            mix.map(|(op, part)| format!("{} {op}s", precise_percent(part))).collect::<Vec<_>>().join(", "),
+            mix.map(|(op, fraction)| format!("{} {op}s", precise_percent(fraction))).collect::<Vec<_>>().join(", "),
             &NAMES,
         );
         let is_latest = self.has("requestdistribution", "latest") == Some(true);
@@ -138,11 +139,11 @@ impl<'a> Workload<'a> {
             };
             self.leave_out("new records", text, &["insertproportion"]);
         }
-        if update + cycle > 0.0 && insert > 0.0 && is_latest {
+        if update + read_modify_write > 0.0 && insert > 0.0 && is_latest {
             let text = "YCSB updates the newest keys; here each write takes the oldest and makes it the newest";
             self.leave_out("keys of updates", text, &["requestdistribution"]);
         }
-        if self.has("writeallfields", "true") != Some(true) && update + cycle > 0.0 {
+        if self.has("writeallfields", "true") != Some(true) && update + read_modify_write > 0.0 {
             self.leave_out("partial writes", "YCSB updates one field; a put writes all", &["writeallfields"]);
         }
         if self.has("readallfields", "true") == Some(false) {
@@ -187,7 +188,7 @@ impl<'a> Workload<'a> {
         Ok(())
     }
 
-    /// The number of records that requests choose from, as in `CoreWorkload.init`.
+    /// Returns the number of records that requests choose from, as in `CoreWorkload.init`.
     fn requested_records(&mut self, distribution: &str) -> Result<Option<u64>, InputError> {
         let record_count = self.count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
         if distribution == "latest" {
@@ -220,7 +221,8 @@ impl<'a> Workload<'a> {
         Ok(())
     }
 
-    /// Threads and target are mostly given on YCSB's command line. Without either, the assumed rate stays.
+    /// Writes the sessions and the load. Threads and target are usually given on YCSB's command line. Without either,
+    /// the assumed rate is kept.
     fn write_load(&mut self) -> Result<(), InputError> {
         let threads = self.count("threadcount", 1..=SESSIONS.into())?;
         if let Some(threads) = threads {
@@ -245,7 +247,7 @@ impl<'a> Workload<'a> {
 
     fn write_levels(&mut self) {
         // The defaults of `CassandraCQLClient` and `ScyllaCQLClient`.
-        let (usual, reason) = match self.get("scylla.local_dc").filter(|name| !name.value.is_empty()) {
+        let (default_level, reason) = match self.get("scylla.local_dc").filter(|name| !name.value.is_empty()) {
             Some(_) => {
                 let text = "it only chooses the default levels; `clients.app.location` places the clients";
                 self.leave_out("local data centre", text, &["scylla.local_dc"]);
@@ -264,22 +266,22 @@ impl<'a> Workload<'a> {
                 self.writer.set(&path, json!(level.value.to_lowercase()));
                 self.writer.take(&subject, level.value.to_lowercase(), &level.place);
             } else {
-                self.writer.set(&path, json!(usual));
-                self.writer.assume_field(&subject, &path, format!("{usual}, {reason}"), option);
+                self.writer.set(&path, json!(default_level));
+                self.writer.assume_field(&subject, &path, format!("{default_level}, {reason}"), option);
             }
         }
     }
 
-    /// Lists only names, since a value may be a password or an address.
-    fn report_unused_properties(&mut self, all: &[Property]) {
+    /// Reports unused and overridden properties by name only, since a value may be a password or an address.
+    fn report_unused_properties(&mut self, properties: &[Property]) {
         for name in ["operationcount", "maxexecutiontime"] {
             if self.get(name).is_some() {
                 self.leave_out(name, "a run lasts the scenario's `duration`", &[name]);
             }
         }
         let is_replaced = |property: &&Property| self.by_name[property.name.as_str()].value != property.value;
-        for of_file in all.chunk_by(|left, right| left.place.file == right.place.file) {
-            let (replaced, mut unused): (Vec<_>, Vec<_>) = of_file.iter().partition(is_replaced);
+        for file_properties in properties.chunk_by(|left, right| left.place.file == right.place.file) {
+            let (replaced, mut unused): (Vec<_>, Vec<_>) = file_properties.iter().partition(is_replaced);
             unused.retain(|property| !self.used.contains(property.name.as_str()));
             for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {

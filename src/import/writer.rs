@@ -1,4 +1,4 @@
-//! Collects the fields of an imported scenario, omitting the store's defaults, and the import report about them.
+//! Builds the JSON of an imported scenario, omitting the store's defaults, together with the import report.
 
 use std::fmt::Display;
 
@@ -33,17 +33,17 @@ impl Writer {
         tree
     }
 
-    /// Sets a field, even to its default. The group of clients is `clients.0`.
+    /// Sets a field, even to its default. The client group has the path `clients.0`.
     pub fn set(&mut self, path: &str, value: Json) {
         insert(&mut self.tree, path, value);
     }
 
     /// Sets a field unless the scenario means the same without it.
     pub fn change(&mut self, path: &str, value: Json) {
-        let without = skeleton(self.store);
-        let mut with = skeleton(self.store);
-        insert(&mut with, path, value.clone());
-        if understood(&with).is_none_or(|with| Some(with) != understood(&without)) {
+        let baseline = skeleton(self.store);
+        let mut modified = skeleton(self.store);
+        insert(&mut modified, path, value.clone());
+        if understood(&modified).is_none_or(|modified| Some(modified) != understood(&baseline)) {
             self.set(path, value);
         }
     }
@@ -59,8 +59,8 @@ impl Writer {
         self.assume(subject, text, option);
     }
 
-    /// Withdraws an assumption because a file supplies the value. Returns false if there was no assumption, because an
-    /// option gave the value.
+    /// Withdraws an assumption because a file supplies the value. Returns `false` if there was no assumption, because
+    /// an option gave the value.
     pub fn retract(&mut self, subject: &str, path: &str) -> bool {
         self.findings.assumed.retain(|finding| finding.subject != subject);
         self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
@@ -75,12 +75,12 @@ impl Writer {
         });
     }
 
-    /// The value that the store's defaults give a field of the cluster.
+    /// Returns the store's default for a cluster field.
     pub fn default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()
     }
 
-    /// Changes a field, and reports its source.
+    /// Sets a field unless the value is its default, and reports the source.
     pub fn take_field(&mut self, subject: &str, path: &str, value: Json, source: impl Display) {
         self.take(subject, shown(&value), source);
         self.change(path, value);
@@ -108,12 +108,12 @@ fn finding(subject: &str, text: impl Display, source: impl Display) -> Finding {
     Finding { subject: subject.into(), text: text.to_string(), source: source.to_string() }
 }
 
-/// The fields of every imported scenario, in the order in which they are written.
+/// Returns the fields that every imported scenario has, in output order.
 fn skeleton(store: Store) -> Json {
     json!({
         "version": 1,
         "store": store.encode(),
-        // The delay of speculative retry is first measured after 5 s.
+        // The speculative retry delay is first measured after 5 s.
         "warmup": "5s",
         "duration": "30s",
         // Hints are delivered up to 20 s after a node is back.
@@ -127,16 +127,17 @@ fn skeleton(store: Store) -> Json {
 /// Inserts a value at a path. A word such as `"off"` along the path is kept, since it overrides the fields below it.
 fn insert(tree: &mut Json, path: &str, value: Json) {
     let mut node = tree;
-    for step in path.split('.') {
+    for segment in path.split('.') {
         node = match node {
             Json::Array(groups) => &mut groups[0],
-            Json::Object(_) | Json::Null => &mut node[step],
+            Json::Object(_) | Json::Null => &mut node[segment],
             _ => return,
         };
     }
     *node = value;
 }
 
+/// Decodes a scenario with its store's defaults filled in; `None` if it is invalid.
 fn understood(tree: &Json) -> Option<Spec> {
     Spec::decode(&expanded(&Node::from_json(tree, &Origin::Nowhere))?, &mut Errors::default())
 }
@@ -150,7 +151,7 @@ pub(super) fn shown(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), String::from)
 }
 
-/// A duration in the largest unit that it is a whole number of.
+/// Formats a duration in the largest unit that divides it evenly.
 pub(super) fn time(span: Span) -> Json {
     const MINUTE: u64 = 60_000_000_000;
     let units = [(1_440 * MINUTE, "d"), (60 * MINUTE, "h"), (MINUTE, "min")];
@@ -158,7 +159,7 @@ pub(super) fn time(span: Span) -> Json {
     whole.map_or_else(|| duration_text(span), |(unit, name)| format!("{}{name}", span.0 / unit)).into()
 }
 
-/// Lists the first few names, and counts the rest.
+/// Formats the first few names, followed by a count of the rest.
 pub(super) fn listed(names: impl IntoIterator<Item: Display>) -> String {
     const SHOWN: usize = 8;
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();

@@ -1,4 +1,4 @@
-//! Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, `ScyllaCluster`, and the Helm values of the last.
+//! Parses Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, and `ScyllaCluster` or its Helm values.
 
 use super::Contents;
 use super::nodes::{NodeRow, NodeTable};
@@ -10,7 +10,7 @@ use crate::scenario::quantity::parse_unambiguous_count;
 
 const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];
 
-/// Other kinds that describe a cluster.
+/// Kinds that describe a cluster but are not supported.
 const UNREAD_KINDS: [&str; 4] = ["ScyllaDBCluster", "ScyllaDBDatacenter", "CassandraCluster", "HelmRelease"];
 
 const INSTEAD: &str = "pass the output of `nodetool status`, and cassandra.yaml or scylla.yaml of a pod, instead";
@@ -53,10 +53,10 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Returns whether the documents describe a cluster. Other YAML may still hold settings.
-    fn documents(&mut self, all: &[&Node]) -> Result<bool, InputError> {
+    /// Reads the documents, and returns whether they describe a cluster. Other YAML may still hold settings.
+    fn documents(&mut self, documents: &[&Node]) -> Result<bool, InputError> {
         let mut name = None;
-        for &document in all {
+        for &document in documents {
             let kind = document.text_at("kind").unwrap_or("");
             let cluster_name = document.text_at("spec/clusterName").or(document.text_at("metadata/name"));
             let has_shape = ["spec/cassandra/datacenters", "spec/datacenter/racks", "cassandra/datacenters"]
@@ -86,7 +86,7 @@ impl Reader<'_> {
             }
         }
         if name.is_some() {
-            all.iter().try_for_each(|document| self.config_map(document))?;
+            documents.iter().try_for_each(|document| self.config_map(document))?;
         }
         Ok(name.is_some())
     }
@@ -106,7 +106,7 @@ impl Reader<'_> {
         let racks = (0..self.count(datacenter, "size")?).map(rack).collect();
         self.data_centre(self.name(name)?, racks, datacenter)?;
         let mut entries = Vec::new();
-        // K8ssandra's operator gives Cassandra 3 this number.
+        // K8ssandra's operator sets this number of tokens for Cassandra 3.
         if let Some(version) = inherited("serverVersion")
             .filter(|version| cluster.is_some() && version.text().is_some_and(|text| text.starts_with("3.")))
         {
@@ -128,7 +128,7 @@ impl Reader<'_> {
             }
         }
         self.add_settings(&entries, datacenter, 0)?;
-        // K8ssandra's operator sets 16 tokens. A data centre by itself has Cassandra's default, which is one.
+        // K8ssandra's operator sets 16 tokens. A standalone data centre has Cassandra's default, which is one.
         if let Some(settings) = self.contents.settings.last_mut() {
             settings.is_whole |= cluster.is_none() && datacenter.at("configSecret").is_none();
         }
@@ -158,14 +158,14 @@ impl Reader<'_> {
         }
         self.data_centre(name.map_or(Ok(""), |name| self.name(name))?, racks, data_centre)?;
         self.version(version);
-        let mut sign = settings(&[], (self.place)(data_centre.line), self.place)?;
-        sign.scylladb = Some(sign.place.clone());
-        self.contents.settings.push(sign);
+        let mut marker = settings(&[], (self.place)(data_centre.line), self.place)?;
+        marker.scylladb = Some(marker.place.clone());
+        self.contents.settings.push(marker);
         Ok(())
     }
 
-    /// Takes `--read-request-timeout-in-ms=500` as the setting of that name. Arguments outweigh `scylla.yaml`, so they are
-    /// added before it.
+    /// Reads an argument such as `--read-request-timeout-in-ms=500` as the setting of that name. Arguments override
+    /// `scylla.yaml`, so they are added before it.
     fn scylla_arguments(&mut self, arguments: Option<&Node>) -> Result<(), InputError> {
         let Some(arguments) = arguments else { return Ok(()) };
         let text = format!(" {}", arguments.text().unwrap_or("").replace(char::is_whitespace, " "));
@@ -193,7 +193,7 @@ impl Reader<'_> {
         self.add_settings(&entries, arguments, 0)
     }
 
-    /// Takes the settings of a ConfigMap that the cluster refers to.
+    /// Reads the settings of a ConfigMap that the cluster refers to.
     fn config_map(&mut self, document: &Node) -> Result<(), InputError> {
         let is_wanted =
             document.text_at("metadata/name").is_some_and(|name| self.wanted_maps.iter().any(|wanted| wanted == name));
@@ -219,30 +219,36 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The lines of the entries count from `offset`.
-    fn add_settings(&mut self, entries: &[Entry], of: &Node, offset: usize) -> Result<(), InputError> {
-        let place = |line: usize| (self.place)(offset + line);
+    /// Adds the settings among `entries`, whose line numbers are relative to `offset`.
+    fn add_settings(&mut self, entries: &[Entry], parent: &Node, offset: usize) -> Result<(), InputError> {
+        let locate = |line: usize| (self.place)(offset + line);
         let misspelled = entries.iter().filter(|entry| settings::is_misspelled(&entry.key));
-        self.contents.unread.extend(misspelled.map(|entry| place(entry.line)));
-        self.contents.settings.push(settings(entries, (self.place)(of.line), &place)?);
+        self.contents.unread.extend(misspelled.map(|entry| locate(entry.line)));
+        self.contents.settings.push(settings(entries, (self.place)(parent.line), &locate)?);
         Ok(())
     }
 
-    /// Adds a data centre with a node for each of these racks.
-    fn data_centre(&mut self, name: &str, racks: Vec<&str>, at: &Node) -> Result<(), InputError> {
-        let place = (self.place)(at.line);
-        let before: usize = self.contents.declared.iter().map(|table| table.rows.len()).sum();
-        if racks.is_empty() || before + racks.len() > NODES_MAX {
-            return Err(place.error("wrong number of nodes").allowed(format!("1 to {NODES_MAX} in all")));
+    /// Adds a data centre with one node for each item of `racks`.
+    fn data_centre(&mut self, name: &str, racks: Vec<&str>, node: &Node) -> Result<(), InputError> {
+        let location = (self.place)(node.line);
+        let existing_nodes: usize = self.contents.declared.iter().map(|table| table.rows.len()).sum();
+        if racks.is_empty() || existing_nodes + racks.len() > NODES_MAX {
+            return Err(location.error("wrong number of nodes").allowed(format!("1 to {NODES_MAX} in all")));
         }
         let row = |rack: &str| NodeRow {
-            line: place.line,
+            line: location.line,
             data_centre: name.into(),
             rack: rack.into(),
             ..NodeRow::default()
         };
         let rows = racks.into_iter().map(row).collect();
-        self.contents.declared.push(NodeTable { place, is_effective: false, has_gap: false, last_token: None, rows });
+        self.contents.declared.push(NodeTable {
+            place: location,
+            is_effective: false,
+            has_gap: false,
+            last_token: None,
+            rows,
+        });
         Ok(())
     }
 
@@ -271,9 +277,9 @@ impl Reader<'_> {
     }
 
     fn name<'a>(&self, node: &'a Node) -> Result<&'a str, InputError> {
-        let is_name = |text: &&str| text.chars().all(|sign| sign.is_alphanumeric() || "-_. ".contains(sign));
-        let wrong = || (self.place)(node.line).error("not a name").allowed("letters, digits, - _ and .");
-        node.text().filter(is_name).ok_or_else(wrong)
+        let is_name = |text: &&str| text.chars().all(|c| c.is_alphanumeric() || "-_. ".contains(c));
+        let invalid = || (self.place)(node.line).error("not a name").allowed("letters, digits, - _ and .");
+        node.text().filter(is_name).ok_or_else(invalid)
     }
 
     fn count(&self, node: &Node, key: &str) -> Result<usize, InputError> {
@@ -284,7 +290,7 @@ impl Reader<'_> {
         })
     }
 
-    fn leave_out(&mut self, subject: &'static str, text: &'static str, at: &Node) {
-        self.contents.left_out.push((subject, text, (self.place)(at.line)));
+    fn leave_out(&mut self, subject: &'static str, text: &'static str, node: &Node) {
+        self.contents.left_out.push((subject, text, (self.place)(node.line)));
     }
 }

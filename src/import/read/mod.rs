@@ -1,7 +1,8 @@
-//! Reads the files that operators of Cassandra and ScyllaDB have, as they are saved or pasted.
+//! Parses the files that operators of Cassandra and ScyllaDB have, whether saved or pasted.
 //!
-//! A file is recognised by its content and may hold several outputs, such as a whole terminal session. No error repeats
-//! an address or a password. Each line that may affect the model is used, listed in the report, or an error.
+//! A file is recognised by its content and may hold several outputs, such as a whole terminal session. Errors never
+//! repeat an address or a password. Each line that may affect the model is either used, listed in the report, or an
+//! error.
 
 mod manifests;
 pub mod nodes;
@@ -25,10 +26,10 @@ pub const FORMATS: &str = "cassandra.yaml or scylla.yaml; CQL that creates keysp
 
 const CONFIGURATIONS_MAX: usize = 256;
 
-/// The most unused lines of a file that are looked at. Further ones count as not understood.
+/// The maximum number of unused lines to inspect per file. Further ones count as not understood.
 const SEARCHED_MAX: usize = 100_000;
 
-/// The most lines of a file that are listed as not understood.
+/// The maximum number of lines per file to list as not understood.
 const UNREAD_MAX: usize = 1_000;
 
 /// The parsed contents of the imported files, in the order of the files.
@@ -44,17 +45,17 @@ pub struct Contents {
     pub ring: Vec<NodeTable>,
     /// The tables of `nodetool tablehistograms` and `proxyhistograms`.
     pub histograms: Vec<Histograms>,
-    /// The nodes that manifests ask for, a table for each data centre.
+    /// The nodes that manifests declare, with one table per data centre.
     pub declared: Vec<NodeTable>,
     /// The properties of YCSB workloads.
     pub workload: Vec<ycsb::Property>,
-    /// The release that a manifest asks for.
+    /// The release that a manifest declares.
     pub version: Option<(String, SourceLine)>,
     /// Items that were understood but not used, each with its subject, the reason and its location.
     pub left_out: Vec<(&'static str, &'static str, SourceLine)>,
     /// Lines that seem to affect the model but were not understood.
     pub unread: Vec<SourceLine>,
-    /// The files in which nothing is recognised.
+    /// The files in which nothing was recognised.
     pub skipped: Vec<String>,
 }
 
@@ -62,9 +63,9 @@ impl Contents {
     /// Adds the contents of a file.
     ///
     /// # Errors
-    /// Something in the file is damaged.
+    /// Returns an error if something in the file is malformed.
     pub fn add(&mut self, file: &str, text: &str) -> Result<(), InputError> {
-        let before = self.count();
+        let previous_count = self.count();
         // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
         let mut paste = Paste::new(file, text)?;
         manifests::read(&mut paste, self)?;
@@ -75,14 +76,14 @@ impl Contents {
         self.statements.extend(schema::read(&mut paste)?);
         self.workload.extend(ycsb::read(&mut paste));
         settings::read(&mut paste, self)?;
-        if self.count() == before {
+        if self.count() == previous_count {
             self.skipped.push(file.into());
             return Ok(());
         }
-        let unused = (0..paste.lines.len()).filter(|at| paste.lines[*at].role != Role::Used);
-        let unread = unused
-            .enumerate()
-            .filter(|(number, at)| *number >= SEARCHED_MAX || may_affect_model(&paste.lines[*at].text));
+        let unused = (0..paste.lines.len()).filter(|line_index| paste.lines[*line_index].role != Role::Used);
+        let unread = unused.enumerate().filter(|(position, line_index)| {
+            *position >= SEARCHED_MAX || may_affect_model(&paste.lines[*line_index].text)
+        });
         self.unread.extend(unread.take(UNREAD_MAX).map(|(_, index)| paste.place(index)));
         if self.settings.len() > CONFIGURATIONS_MAX {
             let reason = format!("more than {CONFIGURATIONS_MAX} configuration files");
@@ -107,10 +108,10 @@ impl Contents {
     }
 }
 
-/// Whether a line that no reader has used resembles input that would affect the model.
+/// Returns whether a line that no reader has used resembles input that would affect the model.
 fn may_affect_model(line: &str) -> bool {
     let lower = line.trim().to_lowercase();
-    let signs = [
+    let markers = [
         "replication_factor",
         "strategy'",
         "gc_grace_seconds",
@@ -120,17 +121,16 @@ fn may_affect_model(line: &str) -> bool {
         "primary key",
         "create table",
     ];
-    let words =
-        || lower.split(|sign: char| !sign.is_alphanumeric() && sign != '_').filter(|word| word.len() > 8).take(20);
+    let words = || lower.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| word.len() > 8).take(20);
     let is_percentile = lower.split_whitespace().count() > 2 && nodetool::is_row(&lower)
         || line.contains("Percentile") && line.contains("Read Latency");
     let is_data_centre = lower.split_once(':').is_some_and(|(key, _)| {
         key.len() < 20 && (key.contains("datacenter") || strsim::osa_distance(key, "datacenter") <= 1)
     });
-    let is_comment = ["#", "--", "//"].iter().any(|sign| lower.starts_with(sign));
+    let is_comment = ["#", "--", "//"].iter().any(|marker| lower.starts_with(marker));
     !is_comment
         && (is_percentile
             || is_data_centre
-            || signs.iter().any(|sign| lower.contains(sign))
+            || markers.iter().any(|marker| lower.contains(marker))
             || words().any(|word| settings::affects_model(word) || settings::is_misspelled(word)))
 }

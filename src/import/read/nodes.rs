@@ -1,6 +1,6 @@
-//! The tables of `nodetool status` and `nodetool ring`.
+//! Parses the tables of `nodetool status` and `nodetool ring`.
 //!
-//! Cells are matched with the words of the header, never with its positions. An error names the column and not the
+//! Cells are matched to the header's words, never to its character positions. Errors name the column rather than the
 //! cell, which might be an address.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -20,7 +20,7 @@ pub enum State {
     Moving,
 }
 
-/// DataStax Enterprise calls a node that was shut down stopped.
+/// The states by name. DataStax Enterprise uses `Stopped` for a node that was shut down.
 const STATES: [(&str, State); 5] = [
     ("Normal", State::Normal),
     ("Leaving", State::Leaving),
@@ -32,7 +32,7 @@ const STATES: [(&str, State); 5] = [
 /// A node in `status`, or one of its tokens in `ring`.
 #[derive(Clone, Debug, Default)]
 pub struct NodeRow {
-    /// The line, from 1.
+    /// The one-based line number.
     pub line: usize,
     /// The address, used only to tell nodes apart. Empty for the nodes of a manifest.
     pub(in crate::import) address: String,
@@ -45,13 +45,13 @@ pub struct NodeRow {
     pub state: State,
     /// Whether words follow the last cell.
     pub has_remark: bool,
-    /// The column `Load`, in bytes.
+    /// The `Load` column, in bytes.
     pub load: Option<f64>,
-    /// The column `Tokens`.
+    /// The `Tokens` column.
     pub token_count: Option<u32>,
-    /// The column `Token`: of 64 bits with a sign, or up to 2^127 - 1.
+    /// The `Token` column: a signed 64-bit value, or up to 2^127 - 1.
     pub token: Option<i128>,
-    /// The column `Owns`, in per cent.
+    /// The `Owns` column, in per cent.
     pub owns: Option<f64>,
 }
 
@@ -62,7 +62,7 @@ pub struct NodeTable {
     pub place: SourceLine,
     /// Whether the header says `Owns (effective)`, so that shares count all replicas.
     pub is_effective: bool,
-    /// Whether rows were left out with dots.
+    /// Whether rows were elided with dots.
     pub has_gap: bool,
     /// The token on a line of its own above the rows of `ring`, which repeats the last one.
     pub last_token: Option<i128>,
@@ -116,9 +116,9 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             data_centre = before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" ");
             is_open = false;
         } else if let Some(columns) = header(&words) {
-            let place = paste.place(index);
+            let location = paste.place(index);
             let is_effective = line.text.to_lowercase().contains("effective");
-            let table = NodeTable { place, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
+            let table = NodeTable { place: location, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
             tables.push((columns, table));
             is_open = true;
             stray = None;
@@ -153,14 +153,14 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     Ok(NodeTables { status, ring })
 }
 
-/// The text after `Datacenter:`. Rows are found behind any prefix, so their heading must be too.
+/// Returns the text after `Datacenter:`. Rows are recognised after any prefix, so their heading must be too.
 fn heading(line: &str) -> Option<&str> {
     let (before, name) = line.split_once("Datacenter:")?;
     let is_comment = before.trim_start().starts_with('#');
     if before.chars().next_back().is_none_or(char::is_whitespace) && !is_comment { Some(name) } else { None }
 }
 
-/// The command that prints rows like this line.
+/// Returns the `nodetool` command that prints rows like this line.
 fn command_of_row(words: &[&str]) -> Option<&'static str> {
     match words.iter().position(|word| letters(word).is_some()) {
         Some(0) if words.len() > 4 => Some("status"),
@@ -170,52 +170,52 @@ fn command_of_row(words: &[&str]) -> Option<&'static str> {
     }
 }
 
-/// Refuses a table without rows, and a rack that may be cut off or have a remark in it.
+/// Rejects a table without rows, and a rack name that may be truncated or contain a remark.
 fn check(table: &NodeTable) -> Result<(), InputError> {
     if table.rows.is_empty() {
         return Err(table.place.error("no rows of nodes follow this header"));
     }
     let racks: BTreeSet<&str> = table.rows.iter().map(|row| row.rack.as_str()).collect();
     for NodeRow { line, rack, .. } in &table.rows {
-        let wrong = |reason: &str| SourceLine { line: *line, ..table.place.clone() }.error(reason).field("Rack");
+        let rack_error = |reason: &str| SourceLine { line: *line, ..table.place.clone() }.error(reason).field("Rack");
         if rack.is_empty() && racks.len() > 1 {
-            return Err(wrong("is missing").hint("is the row cut or wrapped?"));
+            return Err(rack_error("is missing").hint("is the row cut or wrapped?"));
         } else if rack.contains(' ') && racks.iter().any(|other| !other.contains(' ')) {
-            return Err(wrong("has more words than in other rows").hint("put a remark in brackets, or remove it"));
+            return Err(rack_error("has more words than in other rows").hint("put a remark in brackets, or remove it"));
         }
     }
     Ok(())
 }
 
-/// Whether a line has two of an address, a load, a share and a host id.
+/// Returns whether a line has at least two of: an address, a load, an ownership share and a host ID.
 fn resembles_row(words: &[&str]) -> bool {
-    let signs: [fn(&str) -> bool; 4] = [
+    let matchers: [fn(&str) -> bool; 4] = [
         |word| word.contains(char::is_numeric) && word.matches(['.', ':']).count() > 1,
         |word| bytes(word).is_some(),
         |word| word == "?" || word.ends_with('%'),
         |word| word.len() == 36 && word.matches('-').count() == 4,
     ];
-    words.len() > 4 && signs.iter().filter(|sign| words.iter().any(|word| sign(word))).count() > 1
+    words.len() > 4 && matchers.iter().filter(|is_match| words.iter().any(|word| is_match(word))).count() > 1
 }
 
-/// The bytes of a unit of `Load`. Older releases write KB for 1,024 bytes.
+/// Returns the number of bytes in a unit of `Load`. Older releases write KB for 1,024 bytes.
 fn bytes(unit: &str) -> Option<f64> {
     let prefix = if unit == "bytes" { "" } else { unit.strip_suffix('B')?.trim_end_matches('i') };
     ["", "K", "M", "G", "T", "P"]
         .iter()
         .position(|known| known.eq_ignore_ascii_case(prefix))
-        .map(|at| (1_u64 << (10 * at)) as f64)
+        .map(|exponent| (1_u64 << (10 * exponent)) as f64)
 }
 
-/// The words of a line. `ring` prints no space between a long rack name and the status.
+/// Splits a line into words. `ring` prints no space between a long rack name and the status.
 fn words(line: &str) -> Vec<&str> {
     let mut words: Vec<&str> = line.split_whitespace().collect();
-    if let Some(at) = words.iter().position(|word| state(word).is_some()).and_then(|at| at.checked_sub(1))
-        && let Some(rack) = ["Up", "Down"].iter().find_map(|status| words[at].strip_suffix(status))
+    if let Some(index) = words.iter().position(|word| state(word).is_some()).and_then(|index| index.checked_sub(1))
+        && let Some(rack) = ["Up", "Down"].iter().find_map(|status| words[index].strip_suffix(status))
         && !rack.is_empty()
     {
-        words[at] = &words[at][rack.len()..];
-        words.insert(at, rack);
+        words[index] = &words[index][rack.len()..];
+        words.insert(index, rack);
     }
     words
 }
@@ -237,7 +237,7 @@ fn header(words: &[&str]) -> Option<Vec<Column>> {
     is_status.then_some(columns)
 }
 
-/// The column that a word of the header begins.
+/// Returns the column that a header word begins, or `None` if the word continues the previous one.
 fn column_of(word: &&str) -> Option<Column> {
     match *word {
         "--" | "-" => Some(Column::Letters),
@@ -267,7 +267,8 @@ fn is_row(words: &[&str], columns: &[Column]) -> bool {
     }
 }
 
-/// A rack may have no word or several, so the columns before it are read from the left and those after it from the right.
+/// Parses a row. A rack name may have any number of words, so the columns before it are read from the left and those
+/// after it from the right.
 fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Result<NodeRow, InputError> {
     let mut words: VecDeque<&str> = words.iter().copied().filter(|word| *word != "%").collect();
     let rack = columns.iter().position(|column| *column == Column::Rack).unwrap_or(columns.len());
@@ -300,11 +301,11 @@ fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Re
     Ok(row)
 }
 
-/// The words of a name, without a trailing remark. A remark begins with punctuation or follows a wide gap.
+/// Returns the words of a name without a trailing remark. A remark begins with punctuation or follows a wide gap.
 fn before_remark<'a>(line: &str, words: &'a [&'a str]) -> &'a [&'a str] {
-    let is_remark = |at: &usize| {
-        words[*at].starts_with(['<', '(', '[', '#', '*', '-', '/', '=', '!', '←'])
-            || !line.contains(&format!("{} {}", words[at - 1], words[*at]))
+    let is_remark = |index: &usize| {
+        words[*index].starts_with(['<', '(', '[', '#', '*', '-', '/', '=', '!', '←'])
+            || !line.contains(&format!("{} {}", words[index - 1], words[*index]))
     };
     &words[..(1..words.len().min(8)).find(is_remark).unwrap_or(words.len())]
 }
@@ -323,7 +324,7 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
         Column::Load | Column::Tokens | Column::Owns if word == "?" => {}
         Column::Load => {
             let (amount, unit) = match word.find(char::is_alphabetic) {
-                Some(at @ 1..) => word.split_at(at),
+                Some(index @ 1..) => word.split_at(index),
                 _ if is_left => (word, next()?),
                 _ => (next()?, word),
             };

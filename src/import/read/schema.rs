@@ -1,4 +1,4 @@
-//! The CQL statements that create, alter and drop keyspaces and tables.
+//! Parses the CQL statements that create, alter and drop keyspaces and tables.
 //!
 //! Only names and options are kept. All other statements are skipped, and so is the text between statements.
 
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::scenario::files::paste::{Paste, Role, SourceLine};
 use crate::scenario::input_error::InputError;
 
-/// What a statement is about.
+/// The target of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
     /// A keyspace.
@@ -19,13 +19,13 @@ pub enum Object {
 /// The value of an option.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OptionValue {
-    /// A text without its quotes, a number or a word.
+    /// A string without its quotes, a number or a word.
     Plain(String),
-    /// A map, in the order of the text. A list in it is written as `[a,b]`.
+    /// A map, in source order. A list within it is written as `[a,b]`.
     Map(Vec<(String, String)>),
 }
 
-/// What a statement does.
+/// The kind of a statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
     Create,
@@ -40,11 +40,10 @@ pub struct Statement {
     /// The location of the statement's first line.
     pub place: SourceLine,
     pub verb: Verb,
-    /// The keyspace or table.
     pub object: Object,
     /// Whether a column is a counter.
     pub has_counter: bool,
-    /// The options after `WITH`, by their names in lower case.
+    /// The options after `WITH`, by lowercase name.
     pub options: BTreeMap<String, (SourceLine, OptionValue)>,
 }
 
@@ -52,7 +51,7 @@ pub struct Statement {
 enum Token {
     /// A keyword, name or number, in lower case.
     Word(String),
-    /// A text, or a name in double quotes.
+    /// A string literal, or a name in double quotes.
     Quoted(String),
     Sign(char),
 }
@@ -94,11 +93,11 @@ fn begins_statement(line: &str) -> bool {
     }
 }
 
-/// In a profile of cassandra-stress, a statement ends with its block.
+/// Returns whether a line begins with a YAML key. In a cassandra-stress profile, a statement ends with its block.
 fn is_yaml_key(line: &str) -> bool {
     line.trim_start()
         .split_once(':')
-        .is_some_and(|(key, _)| !key.is_empty() && key.chars().all(|sign| sign.is_alphanumeric() || sign == '_'))
+        .is_some_and(|(key, _)| !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || c == '_'))
 }
 
 /// Splits lines into tokens, up to a line that ends a statement. Returns them with the index of the next line.
@@ -123,7 +122,7 @@ fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError
         {
             break;
         }
-        // cqlsh prints dots before the further lines of a statement.
+        // cqlsh prints dots before the continuation lines of a statement.
         lexer.add(line.text.trim_start().strip_prefix("...").unwrap_or(&line.text), index);
         index += 1;
     }
@@ -192,7 +191,7 @@ struct Parser<'a> {
 impl Parser<'_> {
     fn statement(mut self, current_keyspace: &mut String) -> Result<Option<Statement>, InputError> {
         let Some((_, first)) = self.tokens.first() else { return Ok(None) };
-        let place = self.paste.place(*first);
+        let location = self.paste.place(*first);
         if self.skip("use") {
             *current_keyspace = self.value().unwrap_or_default();
             return Ok(None);
@@ -207,7 +206,7 @@ impl Parser<'_> {
             verb = if self.skip("not") { Verb::CreateIfNotExists } else { verb };
             self.skip("exists");
         }
-        let mut name = || self.value().ok_or_else(|| place.error("a name is missing"));
+        let mut name = || self.value().ok_or_else(|| location.error("a name is missing"));
         let first_name = name()?;
         let object = if is_keyspace {
             Object::Keyspace(first_name)
@@ -216,12 +215,12 @@ impl Parser<'_> {
         } else {
             Object::Table { keyspace: current_keyspace.clone(), name: first_name }
         };
-        let has_counter = self.columns().ok_or_else(|| place.error("the list of columns is not closed"))?;
+        let has_counter = self.columns().ok_or_else(|| location.error("the list of columns is not closed"))?;
         let mut options = BTreeMap::new();
-        let mut goes_on = self.skip("with");
-        while goes_on {
-            options.extend(self.option(&place)?);
-            goes_on = self.skip("and");
+        let mut has_more = self.skip("with");
+        while has_more {
+            options.extend(self.option(&location)?);
+            has_more = self.skip("and");
         }
         // Prose may follow a statement that has lost its semicolon.
         if let Some((_, index)) = self.tokens.first()
@@ -229,7 +228,7 @@ impl Parser<'_> {
         {
             return Err(self.paste.place(*index).error("an option is not understood").hint("is WITH or AND missing?"));
         }
-        Ok(Some(Statement { place, verb, object, has_counter, options }))
+        Ok(Some(Statement { place: location, verb, object, has_counter, options }))
     }
 
     /// Skips the columns, if there are any. Returns whether one is a counter, or `None` if the list has no end.
@@ -255,9 +254,9 @@ impl Parser<'_> {
             if self.tokens.is_empty() {
                 return Err(statement.error("the statement ends after WITH or AND").hint("is it cut?"));
             }
-            let place = self.paste.place(self.tokens[0].1);
+            let location = self.paste.place(self.tokens[0].1);
             if !self.skip("clustering") && !self.skip("compact") {
-                return Err(place.error("an option is not understood").allowed("name = value"));
+                return Err(location.error("an option is not understood").allowed("name = value"));
             }
             // The clause also ends at `=`, so that a missing AND is reported.
             let is_end =
@@ -267,12 +266,14 @@ impl Parser<'_> {
             return Ok(None);
         };
         self.tokens = rest;
-        let place = self.paste.place(*index);
+        let location = self.paste.place(*index);
         let value =
             if self.skip_sign('{') { self.map().map(OptionValue::Map) } else { self.value().map(OptionValue::Plain) };
         match value {
-            Some(value) => Ok(Some((name.clone(), (place, value)))),
-            None => Err(place.error("the value is cut or wrong").field(name).allowed("a value, or {'key': value, …}")),
+            Some(value) => Ok(Some((name.clone(), (location, value)))),
+            None => {
+                Err(location.error("the value is cut or wrong").field(name).allowed("a value, or {'key': value, …}"))
+            }
         }
     }
 
@@ -283,7 +284,7 @@ impl Parser<'_> {
             if !self.skip_sign(':') {
                 return None;
             }
-            // ScyllaDB takes a list of racks in place of a number of copies.
+            // ScyllaDB accepts a list of racks in place of a replication factor.
             let value = if self.skip_sign('[') {
                 let racks = Vec::from_iter(std::iter::from_fn(|| self.value().inspect(|_| _ = self.skip_sign(','))));
                 self.skip_sign(']').then(|| format!("[{}]", racks.join(",")))?
@@ -306,13 +307,13 @@ impl Parser<'_> {
         self.skip_token(&Token::Word(word.into()))
     }
 
-    fn skip_sign(&mut self, sign: char) -> bool {
-        self.skip_token(&Token::Sign(sign))
+    fn skip_sign(&mut self, symbol: char) -> bool {
+        self.skip_token(&Token::Sign(symbol))
     }
 
     fn skip_token(&mut self, wanted: &Token) -> bool {
-        let is_there = self.tokens.first().is_some_and(|(token, _)| token == wanted);
-        self.tokens = &self.tokens[usize::from(is_there)..];
-        is_there
+        let is_next = self.tokens.first().is_some_and(|(token, _)| token == wanted);
+        self.tokens = &self.tokens[usize::from(is_next)..];
+        is_next
     }
 }

@@ -1,6 +1,6 @@
-//! `cassandra.yaml` and `scylla.yaml`, under the names of Cassandra 4.1 and those before it.
+//! Parses `cassandra.yaml` and `scylla.yaml`, accepting the setting names of Cassandra 4.1 and of earlier releases.
 //!
-//! Only the settings of the table below are kept, so passwords and addresses never leave this file.
+//! Only the settings in `KNOWN_SETTINGS` are kept, so passwords and addresses never leave this module.
 
 use std::collections::BTreeMap;
 
@@ -18,15 +18,15 @@ pub enum SettingValue {
     Time(Span),
     /// A count, or bytes per second.
     Count(u64),
-    /// A number with a fraction.
+    /// A floating-point number.
     Number(f64),
-    /// A switch.
+    /// A boolean.
     Switch(bool),
     /// A word, or a class without its package.
     Word(String),
 }
 
-/// A setting as a file has it.
+/// A setting as it appears in a file.
 #[derive(Clone, Debug)]
 pub struct Setting {
     /// The setting's name in the file, which may be its name before Cassandra 4.1.
@@ -49,21 +49,22 @@ pub struct Settings {
     pub is_whole: bool,
     /// The line of a setting that only ScyllaDB has.
     pub scylladb: Option<SourceLine>,
-    /// The line of a setting that came with Cassandra 5.0.
+    /// The line of a setting that was added in Cassandra 5.0.
     pub cassandra_5: Option<SourceLine>,
 }
 
+/// The format of a setting's value.
 #[derive(Clone, Copy)]
 enum Kind {
     /// A duration with a unit.
     Duration,
     Milliseconds,
-    /// A size with a unit, which is per second with or without `/s`.
+    /// A size with a unit, taken as per second whether or not `/s` follows.
     Rate,
     /// A bare number, in units of this many bytes per second.
     RateIn(u64),
     Count,
-    /// A list of tokens, which is counted.
+    /// A list of tokens, of which only the count is kept.
     Tokens,
     Number,
     Switch,
@@ -155,16 +156,16 @@ const COMPLETE_FILE_KEYS: [&str; 3] = ["seed_provider", "partitioner", "commitlo
 /// Reads the YAML that the other readers have left.
 pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
     for (lines, documents) in yaml::find(paste, &is_setting)? {
-        let place = |line: usize| paste.place(lines.start + line);
+        let locate = |line: usize| paste.place(lines.start + line);
         for document in documents {
-            let found = settings(document.entries(), place(document.line), &place)?;
+            let found = settings(document.entries(), locate(document.line), &locate)?;
             contents.settings.push(found);
             // Cassandra would refuse a key that is misspelled, or indented by mistake.
             let is_inner = |entry: &&Entry| !entry.key.ends_with("_options");
             let inner = document.entries().iter().filter(is_inner).flat_map(|entry| entry.node.entries());
             let misplaced = inner.filter(|entry| known(&entry.key).is_some());
             let misspelled = document.entries().iter().filter(|entry| is_misspelled(&entry.key));
-            contents.unread.extend(misplaced.chain(misspelled).map(|entry| place(entry.line)));
+            contents.unread.extend(misplaced.chain(misspelled).map(|entry| locate(entry.line)));
         }
         for line in &mut paste.lines[lines] {
             line.role = Role::Used;
@@ -173,26 +174,26 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
     Ok(())
 }
 
-/// Whether a configuration file is recognised by this key.
+/// Returns whether this key identifies a configuration file.
 pub(super) fn is_setting(key: &str) -> bool {
     affects_model(key) || key == "cluster_name" || SCYLLADB_ONLY.contains(&key) || CASSANDRA_5_ONLY.contains(&key)
 }
 
 fn is_unsimulated(key: &str) -> bool {
-    UNSIMULATED.split(' ').any(|beginning| key.starts_with(beginning))
+    UNSIMULATED.split(' ').any(|prefix| key.starts_with(prefix))
 }
 
-/// Whether a setting is relevant to the model.
+/// Returns whether a setting is relevant to the model.
 pub(super) fn affects_model(key: &str) -> bool {
     known(key).is_some() || is_unsimulated(key)
 }
 
-/// Whether a setting may be true or false.
+/// Returns whether a setting accepts true or false.
 pub(super) fn is_switch(key: &str) -> bool {
     matches!(known(key), Some((_, Kind::Switch) | ("hinted_handoff_enabled", _)))
 }
 
-/// Whether a key is one letter away from a known one, or has one among other words.
+/// Returns whether an unknown key is one edit away from a known one, or contains one among other words.
 pub(super) fn is_misspelled(key: &str) -> bool {
     let names = || KNOWN.iter().flat_map(|(name, _, old)| old.map(|(old, _)| old).into_iter().chain([*name]));
     let is_near = |name: &str| name.len().abs_diff(key.len()) <= 1 && strsim::osa_distance(name, key) <= 1;
@@ -207,26 +208,26 @@ fn known(key: &str) -> Option<(&'static str, Kind)> {
     })
 }
 
-/// The settings among some entries, which begin at `start`.
+/// Extracts the settings from the YAML entries of a configuration that begins at `start`.
 pub(super) fn settings(
     entries: &[Entry],
     start: SourceLine,
-    place: &dyn Fn(usize) -> SourceLine,
+    locate: &dyn Fn(usize) -> SourceLine,
 ) -> Result<Settings, InputError> {
     let mut values: BTreeMap<&'static str, Setting> = BTreeMap::new();
     let given = || entries.iter().filter(|entry| !entry.node.is_null());
     for Entry { key, line, node } in given() {
         let Some((name, kind)) = known(key) else { continue };
         let text = node.text().unwrap_or("[…]");
-        let place = place(*line);
+        let location = locate(*line);
         let value =
-            value(kind, text.trim()).map_err(|allowed| place.error("wrong value").field(key).allowed(allowed))?;
-        // If a key is repeated, its last value counts, as in Cassandra.
-        if let Some(other) = values.insert(name, Setting { key: key.clone(), place: place.clone(), value })
+            value(kind, text.trim()).map_err(|allowed| location.error("wrong value").field(key).allowed(allowed))?;
+        // If a key is repeated, its last value wins, as in Cassandra.
+        if let Some(other) = values.insert(name, Setting { key: key.clone(), place: location.clone(), value })
             && other.key != *key
         {
             let reason = format!("{key} and {} in line {} are one setting", other.key, other.place.line);
-            return Err(place.error(reason).hint("keep one"));
+            return Err(location.error(reason).hint("keep one"));
         }
     }
     let line_of = |wanted: &str| entries.iter().find(|entry| entry.key == wanted).map(|entry| entry.line);
@@ -235,11 +236,11 @@ pub(super) fn settings(
         values,
         unsimulated: given()
             .filter(|entry| is_unsimulated(&entry.key))
-            .map(|entry| (entry.key.clone(), place(entry.line)))
+            .map(|entry| (entry.key.clone(), locate(entry.line)))
             .collect(),
         is_whole: COMPLETE_FILE_KEYS.iter().all(|key| line_of(key).is_some()),
-        scylladb: SCYLLADB_ONLY.iter().find_map(|key| line_of(key)).map(place),
-        cassandra_5: CASSANDRA_5_ONLY.iter().find_map(|key| line_of(key)).map(place),
+        scylladb: SCYLLADB_ONLY.iter().find_map(|key| line_of(key)).map(locate),
+        cassandra_5: CASSANDRA_5_ONLY.iter().find_map(|key| line_of(key)).map(locate),
     })
 }
 
@@ -287,7 +288,7 @@ fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
     }
 }
 
-/// Cassandra reads YAML 1.1, which has more words for true and false.
+/// Parses a boolean. Cassandra reads YAML 1.1, which has more words for true and false.
 fn switch(text: &str) -> Option<bool> {
     match text.to_lowercase().as_str() {
         "true" | "yes" | "on" => Some(true),
@@ -296,7 +297,8 @@ fn switch(text: &str) -> Option<bool> {
     }
 }
 
-/// A whole number times its unit. Cassandra's units are not a scenario's: its `m` is a minute.
+/// Parses a whole number and multiplies it by its unit. Cassandra's units differ from a scenario's: its `m` is a
+/// minute.
 fn amount(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let (digits, unit) = text.split_at(text.find(|next: char| !next.is_ascii_digit()).unwrap_or(text.len()));
     let (_, factor) = units.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()))?;

@@ -1,6 +1,6 @@
-//! YAML among other lines, as a tree with line numbers.
+//! Finds YAML among other lines, and parses it into a tree with line numbers.
 //!
-//! An alias shares the node of its anchor, so a small text stays small.
+//! An alias shares the node of its anchor, so a small text cannot expand into a large tree.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,12 +13,12 @@ use crate::scenario::input_error::InputError;
 
 const DEPTH_MAX: usize = 100;
 
-/// The most entries that all merge keys (`<<`) of a text may copy in total.
+/// The maximum total number of entries that the merge keys (`<<`) of a text may copy.
 const MERGED_MAX: usize = 1 << 16;
 
 #[derive(Default)]
 pub(super) struct Node {
-    /// Counted from 0.
+    /// The zero-based line number.
     pub line: usize,
     value: Value,
     depth: usize,
@@ -53,17 +53,18 @@ impl Node {
         if let Value::Text(text) = &self.value { Some(text) } else { None }
     }
 
-    /// The items of a list; empty for any other node.
+    /// Returns the items of a list, or an empty slice for any other node.
     pub fn items(&self) -> &[Rc<Node>] {
         if let Value::List(items) = &self.value { items } else { &[] }
     }
 
-    /// The entries of a map; empty for any other node.
+    /// Returns the entries of a map, or an empty slice for any other node.
     pub fn entries(&self) -> &[Entry] {
         if let Value::Map(entries) = &self.value { entries } else { &[] }
     }
 
-    /// The value at a slash-separated path of keys, unless it is null. If a key is repeated, its last value counts.
+    /// Returns the value at a slash-separated path of keys, unless it is null. If a key is repeated, its last value
+    /// wins.
     pub fn at(&self, path: &str) -> Option<&Node> {
         let node = path.split('/').try_fold(self, |node, key| {
             node.entries().iter().rfind(|entry| entry.key == key).map(|entry| &*entry.node)
@@ -76,10 +77,10 @@ impl Node {
     }
 }
 
-/// Some lines of a paste, and their documents.
+/// A range of lines of a paste, and the documents parsed from it.
 pub(super) type Found = (Range<usize>, Vec<Rc<Node>>);
 
-/// The YAML in the unused lines whose top level has a wanted key, without the notes around it.
+/// Parses the YAML blocks among the unused lines that have a wanted top-level key, ignoring the text around them.
 pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<Found>, InputError> {
     let mut found = Vec::new();
     let mut first = 0;
@@ -93,7 +94,7 @@ pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Resul
     Ok(found)
 }
 
-/// The key that a line begins with, and its indentation.
+/// Returns the key that a line begins with, and its indentation.
 fn key(line: &Line) -> Option<(&str, usize)> {
     let content = line.text.trim_start();
     let key = content.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
@@ -101,7 +102,7 @@ fn key(line: &Line) -> Option<(&str, usize)> {
     is_name.then_some((key, line.text.len() - content.len()))
 }
 
-/// The lines from the first key of the top level to the end of the last, and their text without its indentation.
+/// Returns the lines from the first top-level key to the end of the last, and their dedented text.
 fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usize>, String)> {
     let indent = block.iter().filter_map(key).filter(|(key, _)| is_wanted(key)).map(|(_, indent)| indent).min()?;
     let is_top = |line: &Line| key(line).is_some_and(|(_, depth)| depth == indent);
@@ -122,9 +123,9 @@ fn continues_block(indent: usize, line: &Line) -> bool {
         || content.starts_with(['-', '#']) && !content.starts_with("--")
 }
 
-/// The documents of a text.
-pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> SourceLine) -> Result<Vec<Rc<Node>>, InputError> {
-    // The line, the anchor and the nodes so far of each collection that is open.
+/// Parses a text into its documents. `locate` maps a line number to its source location.
+pub(super) fn parse(text: &str, locate: &dyn Fn(usize) -> SourceLine) -> Result<Vec<Rc<Node>>, InputError> {
+    // The line, anchor and children so far of each open collection.
     let mut open: Vec<(usize, usize, Vec<Rc<Node>>)> = Vec::new();
     let mut documents = Vec::new();
     let mut anchors = BTreeMap::<usize, Rc<Node>>::new();
@@ -132,7 +133,7 @@ pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> SourceLine) -> Result<V
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| {
             let error =
-                place(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()));
+                locate(error.marker().line().saturating_sub(1)).error(format!("not valid YAML: {}", error.info()));
             if text.contains("{{") { error.hint("render a template first, as `helm template` does") } else { error }
         })?;
         let line = span.start.line().saturating_sub(1);
@@ -156,7 +157,9 @@ pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> SourceLine) -> Result<V
                     Value::List(nodes)
                 };
                 if depth > DEPTH_MAX || merged > MERGED_MAX {
-                    return Err(place(line).error(format!("more than {DEPTH_MAX} levels, or {MERGED_MAX} merged keys")));
+                    return Err(
+                        locate(line).error(format!("more than {DEPTH_MAX} levels, or {MERGED_MAX} merged keys"))
+                    );
                 }
                 (anchor, Rc::new(Node { line, value, depth }))
             }
@@ -171,7 +174,7 @@ pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> SourceLine) -> Result<V
 /// Pairs the keys and values of a map. Merged entries come first, so that the map's own entries override them.
 fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
     let mut entries = Vec::new();
-    let mut written = Vec::new();
+    let mut own_entries = Vec::new();
     for pair in nodes.chunks_exact(2) {
         match pair[0].text().unwrap_or("") {
             "<<" => {
@@ -183,11 +186,13 @@ fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
                     entries.extend_from_slice(map.entries());
                 }
             }
-            key => {
-                written.push(Entry { key: key.chars().take(200).collect(), line: pair[0].line, node: pair[1].clone() })
-            }
+            key => own_entries.push(Entry {
+                key: key.chars().take(200).collect(),
+                line: pair[0].line,
+                node: pair[1].clone(),
+            }),
         }
     }
-    entries.extend(written);
+    entries.extend(own_entries);
     entries
 }

@@ -1,4 +1,4 @@
-//! The properties of a YCSB workload file, which Java reads as `name=value`, `name: value` or `name value`.
+//! Parses the properties of a YCSB workload file, which Java reads as `name=value`, `name: value` or `name value`.
 
 use std::ops::Range;
 
@@ -49,29 +49,30 @@ fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
     found
 }
 
-/// The unused lines, with their indices. An odd number of backslashes at its end continues a line, but not a comment.
+/// Returns the unused lines with continuations joined, and their index ranges. An odd number of trailing backslashes
+/// continues a line, unless it is a comment.
 fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, String)> {
     let mut lines = Vec::<(Range<usize>, String)>::new();
     let mut continued = None;
-    for at in output.filter(|at| paste.lines[*at].role == Role::Unused) {
-        let text = paste.lines[at].text.as_str();
-        let goes_on = (text.len() - text.trim_end_matches('\\').len()) % 2 == 1;
-        let text = &text[..text.len() - usize::from(goes_on)];
-        let unfinished = if continued == Some(at) { lines.last_mut() } else { None };
+    for index in output.filter(|index| paste.lines[*index].role == Role::Unused) {
+        let text = paste.lines[index].text.as_str();
+        let is_continued = (text.len() - text.trim_end_matches('\\').len()) % 2 == 1;
+        let text = &text[..text.len() - usize::from(is_continued)];
+        let unfinished = if continued == Some(index) { lines.last_mut() } else { None };
         match unfinished {
             Some((indices, joined)) => {
-                indices.end = at + 1;
+                indices.end = index + 1;
                 joined.push_str(text.trim_start());
             }
             None if text.trim_start().starts_with(['#', '!']) => continue,
-            None => lines.push((at..at + 1, text.into())),
+            None => lines.push((index..index + 1, text.into())),
         }
-        continued = goes_on.then_some(at + 1);
+        continued = is_continued.then_some(index + 1);
     }
     lines
 }
 
-/// Resolves Java's escapes. A malformed one becomes U+FFFD, which no number or name has.
+/// Resolves Java's escapes. A malformed one becomes U+FFFD, which no valid number or name contains.
 fn unescaped(value: &str) -> String {
     let mut text = String::new();
     let mut chars = value.chars();

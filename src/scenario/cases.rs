@@ -1,5 +1,5 @@
-//! Checks an axis of cases. Its points are not alternatives: each case must run, and a bound must hold in every case
-//! that it applies to.
+//! Validates an axis of cases. Its points are not alternatives: every case must run, and a bound must hold in every
+//! case that it applies to.
 
 use super::errors::Errors;
 use super::expectations::{matches, numbered};
@@ -8,21 +8,21 @@ use super::spec::{Expectation, Spec, Step};
 use super::sweep::{AxisValue, describe};
 use super::{Setting, Skipped, metrics, rules};
 
-/// If an expectation does not apply to a case, returns the expectation's field and the reason.
+/// Returns the offending field and the reason if `expectation` does not apply to `case`.
 pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
     if !case.has_cases() {
         return None;
     }
     let metric = metrics::parse(expectation.metric.as_deref()?).ok()?;
-    let is_disturbed = case.script.iter().any(|step| step.action.disturbs());
+    let has_disruption = case.script.iter().any(|step| step.action.disturbs());
     let is_random = case.chaos.is_some() || case.failures.is_some();
     let has_window = |name: &str| match name {
         _ if case.windows.get(name).is_some() || has_step(case, rules::lasts, name) => true,
         "all" | "settle" => true,
-        "before" | "during" | "after" => is_disturbed || is_random,
-        _ => name == "recovery" && is_disturbed,
+        "before" | "during" | "after" => has_disruption || is_random,
+        _ => name == "recovery" && has_disruption,
     };
-    let is_of_faults = metric.narrowing() == crate::measure::metrics::Narrowing::Step;
+    let is_fault_metric = metric.narrowing() == crate::measure::metrics::Narrowing::Step;
     let changes_membership = case.script.iter().any(|step| step.action.disturbs() && !step.action.is_fault());
     let has_faults = case.script.iter().any(|step| step.action.is_fault()) || is_random;
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {
@@ -34,7 +34,7 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     let path = metric.to_string();
     let reason = if path.starts_with("movement.") && !changes_membership && !is_random {
         "changes the members"
-    } else if is_of_faults && !has_faults && !(changes_membership && path == "recovered.after") {
+    } else if is_fault_metric && !has_faults && !(changes_membership && path == "recovered.after") {
         "has a fault"
     } else {
         return None;
@@ -42,8 +42,8 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     Some(("metric", format!("`{path}` has no value: no case {reason}")))
 }
 
-fn has_step(case: &Spec, is_wanted: fn(&Step) -> bool, name: &str) -> bool {
-    case.script.iter().any(|step| is_wanted(step) && step.name.as_deref() == Some(name))
+fn has_step(case: &Spec, predicate: fn(&Step) -> bool, name: &str) -> bool {
+    case.script.iter().any(|step| predicate(step) && step.name.as_deref() == Some(name))
 }
 
 /// Reports skipped cases and bounds that apply to no case, which would otherwise pass silently.
@@ -57,11 +57,11 @@ pub(super) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[S
         let message = format!("every case must run, but {} is invalid: {}", describe(&case.values), case.because);
         cx.error_in(tree, &format!("sweep.axes.{}", axis.name), message);
     }
-    for (number, expectation) in numbered(tree, &base.expect) {
-        let named = settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
-        let exemptions: Option<Vec<_>> = named.map(|setting| exemption(expectation, &setting.spec)).collect();
-        if let Some((field, reason)) = exemptions.and_then(|all| all.into_iter().next()) {
-            cx.error_in(tree, &format!("expect.{number}.{field}"), reason);
+    for (index, expectation) in numbered(tree, &base.expect) {
+        let matching = settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
+        let exemptions: Option<Vec<_>> = matching.map(|setting| exemption(expectation, &setting.spec)).collect();
+        if let Some((field, reason)) = exemptions.and_then(|exemptions| exemptions.into_iter().next()) {
+            cx.error_in(tree, &format!("expect.{index}.{field}"), reason);
         }
     }
 }

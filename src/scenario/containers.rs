@@ -1,4 +1,4 @@
-//! Values that hold values: lists, maps, optional fields, mechanisms, and limits that may be absent.
+//! `Decode` implementations for container types: options, lists, maps, on/off mechanisms and optional limits.
 
 use serde_json::{Value as Json, json};
 
@@ -42,7 +42,7 @@ impl<T: Decode> Decode for Box<T> {
     }
 }
 
-/// Keeps any value undecoded, for the points of a sweep, which are decoded later.
+/// Keeps the value undecoded. Used for sweep points, which are decoded later.
 impl Decode for Node {
     const KEEPS_NULL: bool = true;
 
@@ -58,11 +58,11 @@ impl Decode for Node {
     }
 }
 
-/// How a member of a list is called in a path: by its name if it has one, else by its number.
-pub fn member_name(number: usize, node: &Node) -> String {
+/// Returns the path segment for a list item: its `name` if that is usable in a path, otherwise its index.
+pub fn member_name(index: usize, node: &Node) -> String {
     match node.get("name").and_then(Node::as_text) {
         Some(name) if !name.is_empty() && !name.contains('.') => name.to_string(),
-        _ => number.to_string(),
+        _ => index.to_string(),
     }
 }
 
@@ -70,10 +70,10 @@ impl<T: Decode> Decode for Vec<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let Value::List(list) = &node.value else { return wrong(node, cx, "not a list", "a list in brackets") };
         // A `null` item counts as omitted, even a step of the script.
-        let given = list.iter().enumerate().filter(|(_, item)| T::KEEPS_NULL || item.value != Value::Null);
-        let decode = |(number, item)| cx.within(&member_name(number, item), |cx| T::decode(item, cx));
+        let items = list.iter().enumerate().filter(|(_, item)| T::KEEPS_NULL || item.value != Value::Null);
+        let decode = |(index, item)| cx.within(&member_name(index, item), |cx| T::decode(item, cx));
         // All items are decoded first, so that every error is reported.
-        given.map(decode).collect::<Vec<Option<T>>>().into_iter().collect()
+        items.map(decode).collect::<Vec<Option<T>>>().into_iter().collect()
     }
 
     fn encode(&self) -> Json {
@@ -86,24 +86,24 @@ impl<T: Decode> Decode for Vec<T> {
     }
 }
 
-/// An object whose field names are free, in the order of the file.
+/// An object with arbitrary keys, in file order.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Map<T>(pub Vec<(String, T)>);
 
 impl<T> Map<T> {
-    /// The value of a name.
+    /// Returns the value for `name`.
     pub fn get(&self, name: &str) -> Option<&T> {
-        self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
+        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value)
     }
-    /// Names and values.
+    /// Iterates over the names and values.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &T)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value))
     }
-    /// The names.
+    /// Iterates over the names.
     pub fn names(&self) -> impl Iterator<Item = &str> + Clone {
         self.0.iter().map(|(name, _)| name.as_str())
     }
-    /// Whether the map has no entries.
+    /// Returns whether the map has no entries.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -112,23 +112,23 @@ impl<T> Map<T> {
 impl<T: Decode> Decode for Map<T> {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let Value::Map(entries) = &node.value else { return wrong(node, cx, "not an object", "an object in braces") };
-        let mut complete = true;
+        let mut is_valid = true;
         let mut values: Vec<(String, T)> = Vec::with_capacity(entries.len());
-        let mut known = std::collections::BTreeSet::new();
+        let mut seen = std::collections::BTreeSet::new();
         for entry in entries {
             if entry.node.value == Value::Null && !T::KEEPS_NULL {
                 continue;
             }
-            if !known.insert(entry.name.as_str()) {
+            if !seen.insert(entry.name.as_str()) {
                 cx.within(&entry.name, |cx| cx.error(&entry.origin, "this field is given twice"));
-                complete = false;
+                is_valid = false;
             }
             match cx.within(&entry.name, |cx| T::decode(&entry.node, cx)) {
                 Some(value) => values.push((entry.name.clone(), value)),
-                None => complete = false,
+                None => is_valid = false,
             }
         }
-        complete.then_some(Map(values))
+        is_valid.then_some(Map(values))
     }
 
     fn encode(&self) -> Json {
@@ -139,7 +139,7 @@ impl<T: Decode> Decode for Map<T> {
     }
 }
 
-/// One value, or a list of them.
+/// A single value or a list of values.
 #[derive(Clone, Debug, PartialEq)]
 pub enum OneOrMany<T> {
     /// A single value.
@@ -149,7 +149,7 @@ pub enum OneOrMany<T> {
 }
 
 impl<T> OneOrMany<T> {
-    /// The values.
+    /// Returns the values as a slice.
     pub fn as_slice(&self) -> &[T] {
         match self {
             OneOrMany::One(value) => std::slice::from_ref(value),
@@ -177,7 +177,7 @@ impl<T: Decode> Decode for OneOrMany<T> {
     }
 }
 
-/// A mechanism: `"off"`, or its fields; `"on"` is all their defaults.
+/// A mechanism that is either `"off"` or an object of settings. `"on"` enables it with default settings.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Mechanism<T> {
     /// The mechanism is disabled.
@@ -187,7 +187,7 @@ pub enum Mechanism<T> {
 }
 
 impl<T> Mechanism<T> {
-    /// The mechanism's settings, unless it is off.
+    /// Returns the mechanism's settings, or `None` if it is off.
     pub fn as_on(&self) -> Option<&T> {
         match self {
             Mechanism::Off => None,
@@ -222,12 +222,13 @@ impl<T: Decode> Decode for Mechanism<T> {
     }
 }
 
+/// Declares an optional limit whose absence is written as a keyword.
 macro_rules! or_word {
     ($(#[doc = $doc:literal])+ $name:ident $(<$g:ident>)? ($inner:ty), $word:literal) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq)]
         pub struct $name $(<$g>)? (
-            /// The limit; `None` if there is none.
+            /// The limit, or `None` if there is no limit.
             pub Option<$inner>,
         );
 

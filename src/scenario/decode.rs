@@ -1,12 +1,11 @@
-//! From tree to typed values, and from types to the JSON Schema, by one declaration per type.
+//! Decodes JSON trees into typed values, and generates the JSON Schema from the same declarations.
 //!
-//! `object!` declares an object with its fields, `choice!` one of several named forms with the name
-//! outside, `words!` one of several texts. Each declaration gives the Rust type, the decoding that
-//! collects every error, the encoding that leaves defaults out, and the schema. Defaults are written as
-//! they would stand in a file.
+//! `object!` declares a struct, `choice!` an externally tagged enum (whose variants are called forms), and `words!` an
+//! enum of string keywords. Each macro generates the Rust type, a decoder that collects all errors, an encoder that
+//! omits defaults, and the schema. Defaults are declared in JSON syntax.
 //!
-//! Each field of a scenario compiles the generic functions here anew. What does not depend on its type is in functions
-//! that are compiled once.
+//! The generic functions here are instantiated for every scenario field, so type-independent work is kept in
+//! non-generic functions that are compiled once.
 
 mod schema;
 
@@ -21,65 +20,65 @@ pub use schema::*;
 
 /// A type that can be read from and written to a scenario file.
 pub trait Decode: Sized + PartialEq {
-    /// Whether `null` is a value of its own (inside lists and maps) rather than "left out".
+    /// Whether `null` inside a list or map is a value, rather than an omitted item.
     const KEEPS_NULL: bool = false;
 
     /// Decodes `node`. On failure, records the errors in `cx` and returns `None`.
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self>;
 
-    /// The value of a field that is left out and has no default; `None` if the field is required.
+    /// Returns the value of an omitted field that has no default, or `None` if the field is required.
     fn absent() -> Option<Self> {
         None
     }
 
-    /// The value as a file spells it; decoding that gives the value again.
+    /// Encodes the value as JSON. Decoding the result yields an equal value.
     fn encode(&self) -> Json;
 
-    /// Encodes the value as a tree whose nodes have no position in a file.
+    /// Encodes the value as a tree without source locations.
     fn encode_node(&self) -> Node {
         Node::from_json(&self.encode(), &Origin::Nowhere)
     }
 
-    /// The JSON Schema (draft 2020-12) of the values that decode.
+    /// Returns the JSON Schema (draft 2020-12) for this type.
     fn schema(defs: &mut Definitions) -> Json;
 }
 
-/// Records an error of the usual form `got X, allowed Y`, and returns `None`.
-pub fn wrong<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Option<T> {
-    complain(node, cx, what, allowed);
+/// Records the error `{problem} (got X, allowed {allowed})` and returns `None`.
+pub fn wrong<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
+    complain(node, cx, problem, allowed);
     None
 }
 
 #[inline(never)]
-fn complain(node: &Node, cx: &mut Errors, what: &str, allowed: &str) {
-    cx.mistake(MistakeKind::Shape, &node.origin, format!("{what} (got {}, allowed {allowed})", node.brief()));
+fn complain(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) {
+    cx.mistake(MistakeKind::Shape, &node.origin, format!("{problem} (got {}, allowed {allowed})", node.brief()));
 }
 
-/// Decodes a text by `parse`, or complains with `what` and `allowed`.
+/// Decodes a string with `parse`. If the node is not a string, reports `problem` and `allowed`.
 pub fn from_text<T>(
     node: &Node,
     cx: &mut Errors,
-    what: &str,
+    problem: &str,
     allowed: &str,
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> Option<T> {
-    let Value::Text(text) = &node.value else { return wrong(node, cx, what, allowed) };
+    let Value::Text(text) = &node.value else { return wrong(node, cx, problem, allowed) };
     parse(text).map_err(|message| cx.error(&node.origin, message)).ok()
 }
 
-/// The fields of an object while it is decoded.
+/// The fields of an object that is being decoded.
 pub struct Fields<'a> {
     entries: &'a [Entry],
     origin: &'a Origin,
 }
 
 impl<'a> Fields<'a> {
-    /// Opens an object, complaining of fields that are unknown or given twice.
+    /// Starts decoding an object, and reports unknown and duplicate fields.
     pub fn open(node: &'a Node, names: &[&str], cx: &mut Errors) -> Option<Fields<'a>> {
         let Value::Map(entries) = &node.value else { return wrong(node, cx, "not an object", "an object in braces") };
         let mut seen = vec![false; names.len()];
         for entry in entries {
-            let Some(known) = names.iter().position(|name| *name == entry.name) else {
+            let Some(index) = names.iter().position(|name| *name == entry.name) else {
                 // Suggestions are skipped once errors are only counted, since a file may have millions of unknown
                 // fields.
                 let hint = if cx.is_full() { String::new() } else { nearest_or_all_fields(&entry.name, names) };
@@ -92,7 +91,7 @@ impl<'a> Fields<'a> {
                 });
                 continue;
             };
-            if std::mem::replace(&mut seen[known], true) {
+            if std::mem::replace(&mut seen[index], true) {
                 cx.within(&entry.name, |cx| cx.error(&entry.origin, "this field is given twice"));
             }
         }
@@ -116,11 +115,11 @@ impl<'a> Fields<'a> {
         absent
     }
 
-    /// The field's node, or a node for its default if the field is omitted.
+    /// Returns the field's node, or a node for its default if the field is omitted.
     #[inline(never)]
     fn node(&self, name: &str, default: Option<&str>) -> Option<Cow<'a, Node>> {
         match self.find(name) {
-            Some(given) => Some(Cow::Borrowed(given)),
+            Some(node) => Some(Cow::Borrowed(node)),
             None => Some(Cow::Owned(default_node(default?))),
         }
     }
@@ -130,26 +129,27 @@ impl<'a> Fields<'a> {
         cx.mistake(MistakeKind::MissingField(name.into()), self.origin, format!("field `{name}` is missing"));
     }
 
-    /// Checks that at most one of `names` is given, or exactly one if `at_least_one` is set.
+    /// Checks that at most one of `names` is present, or exactly one if `at_least_one` is set.
     pub fn one_of(&self, names: &[&str], at_least_one: bool, cx: &mut Errors) -> Option<()> {
-        let given: Vec<&str> = names.iter().copied().filter(|name| self.find(name).is_some()).collect();
+        let present: Vec<&str> = names.iter().copied().filter(|name| self.find(name).is_some()).collect();
         let quoted = |names: &[&str]| names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>();
-        match given.len() {
+        match present.len() {
             0 if at_least_one => cx.mistake(
                 MistakeKind::MissingField(names[0].into()),
                 self.origin,
                 format!("one of {} is missing", quoted(names).join(", ")),
             ),
             0 | 1 => return Some(()),
-            _ => cx.error(self.origin, format!("only one of {} may be given", quoted(&given).join(" and "))),
+            _ => cx.error(self.origin, format!("only one of {} may be given", quoted(&present).join(" and "))),
         }
         None
     }
 }
 
-/// Unlike a list of names that users have chosen, a list of fields is never cut short.
+/// Suggests the most similar field, or else lists all fields. Unlike lists of user-defined names, this list is never
+/// truncated.
 fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
-    // Any short word is near another: `set` is no misspelled `get`.
+    // Short words are all similar to each other: `set` is not a typo for `get`.
     let similar = if name.len() > 3 { nearest(name, fields.iter().copied()) } else { None };
     match similar {
         None if !fields.is_empty() => format!("; known: {}", fields.join(", ")),
@@ -157,13 +157,13 @@ fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
     }
 }
 
-/// The default of a field, from its text in the declaration. Making the schema parses them all.
+/// Parses the declared default of a field. Generating the schema parses every default.
 #[inline(never)]
 fn parse_default(text: &str) -> Json {
     serde_json::from_str(text).expect("a default is JSON")
 }
 
-/// The default of a field as a tree. Most are single values, which need no parser.
+/// Converts a declared default to a tree. Most defaults are scalars, which skip the JSON parser.
 fn default_node(text: &str) -> Node {
     let value = match text.as_bytes() {
         [b'"', .., b'"'] => Value::Text(text[1..text.len() - 1].into()),
@@ -186,15 +186,15 @@ fn decoded_node<T: Decode>(node: &Node) -> Option<T> {
     if cx.is_empty() { value } else { None }
 }
 
-/// An object whose fields are all left out.
+/// Decodes an empty object, so that every field has its default.
 ///
 /// # Panics
-/// If one of them is required.
+/// Panics if the type has a required field.
 pub fn defaults<T: Decode>() -> T {
     decoded(&json!({})).expect("every field has a default")
 }
 
-/// Writes a field, unless leaving it out means the same.
+/// Inserts a field, unless omitting it would decode to the same value.
 pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
     let implied = default.map_or_else(T::absent, |default| decoded_node(&default_node(default)));
     if implied.as_ref() != Some(value) {
@@ -210,7 +210,7 @@ pub fn form(name: &str, fields: Json) -> Json {
     }
 }
 
-/// Splits a choice into the form's name and its fields; a bare name has none.
+/// Splits a choice into its variant name and fields. A bare name has no fields.
 pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Option<(&'a str, Cow<'a, Node>)> {
     let (name, origin, fields) = match &node.value {
         Value::Text(name) => (name, &node.origin, Cow::Owned(Node::empty_map(node.origin.clone()))),
@@ -227,8 +227,9 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
             let got = names.join(" and ");
             let allowed = forms.join(", ");
             let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
-            let added = entries.iter().map(|entry| &entry.origin).find(|origin| matches!(origin, Origin::Command(_)));
-            cx.mistake(MistakeKind::Shape, added.unwrap_or(&node.origin), message);
+            let override_origin =
+                entries.iter().map(|entry| &entry.origin).find(|origin| matches!(origin, Origin::Command(_)));
+            cx.mistake(MistakeKind::Shape, override_origin.unwrap_or(&node.origin), message);
             return None;
         }
         _ => return wrong(node, cx, "not a choice", &format!("one of {}", forms.join(", "))),
@@ -242,8 +243,7 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
     None
 }
 
-/// The name of a field in a file: its Rust name, unless the declaration gives another because the name is a Rust
-/// keyword.
+/// Expands to a field's JSON name: its Rust name, or an explicit name where the JSON name is a Rust keyword.
 macro_rules! field_name {
     ($field:ident) => {
         stringify!($field)
@@ -262,7 +262,7 @@ macro_rules! default_value {
     };
 }
 
-/// The type that a file has in place of the field's: a wrapper that knows units and limits.
+/// Expands to the type that a field is decoded as: its own type, or a wrapper that handles units and limits.
 macro_rules! written_type {
     ($ty:ty) => {
         $ty
@@ -272,13 +272,14 @@ macro_rules! written_type {
     };
 }
 
-/// Declares an object: fields with meaning, type and default as in a file, then groups of which one
-/// is given, then an enum whose forms are fields of the object, then a check of the whole or of one field.
+/// Declares a struct that is decoded from a JSON object.
 ///
-/// `chance: f64 as Fraction` is written as another type, which wraps the field's. In `r: u32 as Answers and level: Level`
-/// that type is a pair, and fills two fields. `finish` works out fields that follow from others.
-/// `spells` in place of `pub struct` spells
-/// a struct of the core.
+/// The declaration lists, in order: the fields, each with its doc, type and JSON default; groups of mutually exclusive
+/// fields; an enum whose variants are flattened into the object; and a check of the whole value or of one field.
+///
+/// `chance: f64 as Fraction` decodes the field through a wrapper type. In `a: A as Wrapper and b: B`, the wrapper is a
+/// pair that fills two fields. `finish` computes derived fields. Writing `spells` instead of `pub struct`
+/// implements `Decode` for an existing struct of the core crate.
 macro_rules! object {
     ($(#[doc = $doc:literal])+ pub struct $($rest:tt)*) => {
         $crate::scenario::decode::declare_object! { $(#[doc = $doc])+ $($rest)* }
@@ -384,12 +385,13 @@ macro_rules! impl_object {
     };
 }
 
-/// Declares a choice: one of several named forms, the name outside. A form without fields has no
-/// type; `plain` is what a value is that is neither an object nor a form's name. The form after `also` has no variant,
-/// and is converted when it is read.
+/// Declares an externally tagged enum, which is decoded from `{ "variant": fields }` or a bare variant name.
 ///
-/// `spells` in place of `pub enum` spells an enum of the core whose variants have named fields. The variant after `apart`
-/// has no form.
+/// A variant without fields has no type. The `plain` variant is untagged, and takes values that are neither objects nor
+/// variant names. The form after `also` has no Rust variant, and is converted during decoding.
+///
+/// Writing `spells` instead of `pub enum` implements `Decode` for an existing enum of the core crate whose variants
+/// have named fields. The variant after `apart` cannot be written in a file.
 macro_rules! choice {
     (
         $(#[doc = $doc:literal])+
@@ -413,7 +415,7 @@ macro_rules! choice {
                 pub enum $name { $( $(#[doc = $form_doc])+ $form => $variant($variant), )+ }
             }
 
-            // `self::` is the core's enum; without it the name is that of the choice declared here.
+            // `self::$name` is the core crate's enum, and plain `$name` is the one declared in this block.
             impl $crate::scenario::decode::Decode for self::$name {
                 fn decode(node: &$crate::scenario::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
                     Some(match <$name as $crate::scenario::decode::Decode>::decode(node, cx)? {
@@ -528,7 +530,7 @@ macro_rules! choice {
     };
     (@schema ($ty:ty), $defs:ident) => {{
         let schema = <$ty as $crate::scenario::decode::Decode>::schema($defs);
-        // A form may stand as its bare name when an empty object is one of its values.
+        // A variant can be written as a bare name if its type decodes from an empty object.
         (schema, $crate::scenario::decode::decoded::<$ty>(&serde_json::json!({})).is_some())
     }};
     (@schema, $defs:ident) => {
@@ -536,18 +538,21 @@ macro_rules! choice {
     };
 }
 
-/// Whether a value is written without a form: a text that is no form's name, or a number.
+/// Returns whether a value is untagged, that is, neither an object nor a string that could be a variant name.
 pub fn is_plain(node: &Node, forms: &[&str]) -> bool {
     match &node.value {
-        // A word near a form's name is a misspelt form; anything that begins like a number is plain.
+        // A string that starts with a letter may be a misspelled variant. One that starts like a number is untagged.
         Value::Text(text) => !forms.contains(&text.as_str()) && !text.starts_with(|c: char| c.is_ascii_alphabetic()),
         Value::Map(_) => false,
         _ => true,
     }
 }
 
-/// The words of enums: `Boundary { AtOrAfter = "at_or_after", After = "after" }` spells an enum of the core. An enum that
-/// only a file knows is declared with its words.
+/// Maps enum variants to string keywords.
+///
+/// `Boundary { AtOrAfter = "at_or_after", After = "after" }` implements `Decode` for an existing enum of the core
+/// crate.
+/// The `pub enum` syntax also declares the enum, for types that only scenario files use.
 macro_rules! words {
     (
         $(#[doc = $doc:literal])+
@@ -577,12 +582,12 @@ pub(crate) use {choice, declare_object, default_value, field_name, impl_object, 
 
 /// Decodes a string that must be one of `words`.
 pub fn decode_word<T: Copy>(node: &Node, words: &[(&str, T)], cx: &mut Errors) -> Option<T> {
-    which_word(node, words.len(), &|at| words[at].0, None, cx).map(|at| words[at].1)
+    which_word(node, words.len(), &|index| words[index].0, None, cx).map(|index| words[index].1)
 }
 
-/// Decodes one of several words. The error message also names `other` as an allowed form.
+/// Like [`decode_word`], but the error message also lists `other` as allowed.
 pub(crate) fn decode_word_or<T: Copy>(node: &Node, words: &[(&str, T)], other: &str, cx: &mut Errors) -> Option<T> {
-    which_word(node, words.len(), &|at| words[at].0, Some(other), cx).map(|at| words[at].1)
+    which_word(node, words.len(), &|index| words[index].0, Some(other), cx).map(|index| words[index].1)
 }
 
 fn which_word<'a>(
@@ -592,16 +597,16 @@ fn which_word<'a>(
     other: Option<&str>,
     cx: &mut Errors,
 ) -> Option<usize> {
-    // The words for an error cost more than decoding a whole section.
-    if let Some(found) = node.as_text().and_then(|text| (0..count).find(|&at| word(at) == text)) {
+    // Return early, because building the error text costs more than decoding a whole section.
+    if let Some(found) = node.as_text().and_then(|text| (0..count).find(|&index| word(index) == text)) {
         return Some(found);
     }
     let words: Vec<&str> = (0..count).map(word).collect();
     let quoted = words.iter().map(|word| format!("{word:?}"));
     let allowed = other.map(String::from).into_iter().chain(quoted).collect::<Vec<_>>().join(", ");
     from_text(node, cx, "not a text", &allowed, |text| {
-        let near = nearest(text, words.iter().copied());
-        let hint = near.map_or(String::new(), |near| format!("; did you mean {near:?}?"));
+        let similar = nearest(text, words.iter().copied());
+        let hint = similar.map_or(String::new(), |similar| format!("; did you mean {similar:?}?"));
         Err(not_modelled(text).unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}")))
     })
 }

@@ -1,4 +1,4 @@
-//! Converts the distributions of a scenario into those that the kernel samples, in nanoseconds or bytes.
+//! Converts scenario distributions into the kernel's distributions, in nanoseconds or bytes.
 //!
 //! A delay has one distribution per leg (message type). `published` and `by_leg` depend on the leg at any depth of
 //! nesting, and the forms around them (`shifted`, `scaled`, `mixture`) apply to each leg alike. Source of the published
@@ -14,7 +14,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 
-/// Distributions in files.
+/// Quantile tables and samples loaded from data files, by file name.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Tables<T> {
     pub quantiles: BTreeMap<String, Vec<QuantilePoint<T>>>,
@@ -28,14 +28,14 @@ impl<T> Default for Tables<T> {
     }
 }
 
-/// The files of a quantity, and those of durations, which the legs of a delay have.
+/// The tables for quantity `T`, and the duration tables that `by_leg` needs.
 pub(super) type InFiles<'a, T> = (&'a Tables<T>, &'a Tables<Span>);
 
 /// Builds the distribution for one leg. `leg` is `None` for a quantity that is not a network delay.
 pub(super) fn dist<T: Quantity>(
     spec: &DistSpec<T>,
     leg: Option<Leg>,
-    files @ (of_values, durations): InFiles<'_, T>,
+    files @ (tables, durations): InFiles<'_, T>,
 ) -> Result<Dist, InputError> {
     // A distribution of zero width becomes a constant, because the samplers require positive widths.
     Ok(match spec {
@@ -70,15 +70,15 @@ pub(super) fn dist<T: Quantity>(
         DistSpec::Quantiles(quantiles) => {
             let points = match (&quantiles.points, &quantiles.file) {
                 (Some(points), _) => points.as_slice(),
-                (None, Some(file)) => of_values.quantiles.get(file).ok_or_else(|| unread(file))?,
+                (None, Some(file)) => tables.quantiles.get(file).ok_or_else(|| unread(file))?,
                 (None, None) => return Err(InputError::new("`points` or `file` is missing")),
             };
             Dist::Quantiles(points.iter().map(|point| (point.at.0, float(point.value))).collect())
         }
         DistSpec::Samples(samples) => {
             let file = &samples.file;
-            let read = of_values.samples.get(file).ok_or_else(|| unread(file))?;
-            let values = read.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
+            let sample_file = tables.samples.get(file).ok_or_else(|| unread(file))?;
+            let values = sample_file.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
             values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.to_dist())
         }
         DistSpec::Shifted(shifted) => {
@@ -91,10 +91,10 @@ pub(super) fn dist<T: Quantity>(
         },
         DistSpec::ByLeg(legs) => {
             let Some(leg) = leg else { return Err(InputError::new("`by_leg` is for delays only")) };
-            let of_leg = legs.get(leg.name()).or_else(|| legs.get("other"));
-            let of_leg = of_leg
+            let leg_spec = legs.get(leg.name()).or_else(|| legs.get("other"));
+            let leg_spec = leg_spec
                 .ok_or_else(|| InputError::new(format!("no delay for the leg {} – give it or `other`", leg.name())))?;
-            dist(of_leg, Some(leg), (durations, durations))?
+            dist(leg_spec, Some(leg), (durations, durations))?
         }
     })
 }
@@ -111,8 +111,9 @@ fn unread(file: &str) -> InputError {
     InputError::new("the file was not read").in_file(file)
 }
 
-/// A published fit. The write to a replica has its own distribution where the paper measured it as slower. All other
-/// legs share one distribution: the acknowledgement, the read, the response, and legs that the paper does not model.
+/// Returns a published fit. Write requests have their own distribution where the paper measured them as slower. All
+/// other legs share one distribution: the acknowledgement, the read, the response, and legs that the paper does not
+/// model.
 fn fit(fit: Fit, leg: Leg) -> Dist {
     match (fit, leg) {
         (Fit::LnkdDisk, Leg::WriteRequest) => Dist::lnkd_disk_write(),
@@ -123,7 +124,7 @@ fn fit(fit: Fit, leg: Leg) -> Dist {
     }
 }
 
-/// The distribution of a delay on a leg, unless it is in a file.
+/// Returns the delay distribution for `leg`, or `None` if it is invalid or needs a data file.
 pub(crate) fn of_leg(spec: &DistSpec<Span>, leg: Leg) -> Option<Dist> {
     dist(spec, Some(leg), (&Tables::default(), &Tables::default())).ok().filter(|dist| dist.check().is_ok())
 }
@@ -144,7 +145,7 @@ mod tests {
     #[test]
     fn a_nested_published_fit_still_depends_on_the_leg() {
         let text = r#"{"shifted": {"by": "75ms", "of": {"published": {"fit": "lnkd_disk"}}}}"#;
-        let shifted = |of: Dist| Dist::Shifted { by: 75_000_000, of: Box::new(of) };
+        let shifted = |inner: Dist| Dist::Shifted { by: 75_000_000, of: Box::new(inner) };
         assert_eq!(delay(text, Leg::WriteRequest), Ok(shifted(Dist::lnkd_disk_write())));
         for leg in Leg::ALL.into_iter().filter(|&leg| leg != Leg::WriteRequest) {
             assert_eq!(delay(text, leg), Ok(shifted(Dist::lnkd_ssd())));

@@ -11,7 +11,7 @@ use super::spec::{Map, Seed, Seeds, Spec, Sweep};
 pub use crate::released::edit::*;
 
 impl Spec {
-    /// One run of this setting as a scenario of its own: without axes, claims, digest and the name of the file.
+    /// Returns a standalone scenario for one run of this setting, without axes, claims, digest or name.
     pub fn single(&self, seed: u64) -> Spec {
         let sweep = Sweep { seeds: Seeds::Count(1), axes: Vec::new() };
         // `show` and `series` are dropped because they may refer to axes, or to faults and clients that the caller will
@@ -22,25 +22,25 @@ impl Spec {
         Spec { seed: Seed(seed), sweep, name: None, digest: None, claims, series, show, ..self.clone() }
     }
 
-    /// The fields that the scenario's file sets, as JSON pointers such as `/cluster/replication/r`.
+    /// Returns the fields that have non-default values, as JSON pointers such as `/cluster/replication/r`.
     pub fn said(&self) -> Vec<String> {
         let mut paths = Vec::new();
         collect(&self.encode(), "", &mut paths);
         paths
     }
 
-    /// The scenario in which these fields have their defaults; `None` if one of them has none.
+    /// Returns the scenario with `fields` reset to their defaults, or `None` if one of them is required.
     pub fn without<'a>(&self, fields: impl IntoIterator<Item = &'a String>) -> Option<Spec> {
         let mut tree = self.encode();
-        for (above, name) in fields.into_iter().filter_map(|path| path.rsplit_once('/')) {
-            if let Some(Json::Object(fields)) = tree.pointer_mut(above) {
+        for (parent, name) in fields.into_iter().filter_map(|path| path.rsplit_once('/')) {
+            if let Some(Json::Object(fields)) = tree.pointer_mut(parent) {
                 fields.shift_remove(name);
             }
         }
         decoded(&tree)
     }
 
-    /// The scenario with its data files resolved against `folder`, so that it can be written to another directory.
+    /// Returns the scenario with its data file paths resolved against `folder`, so that it can be saved elsewhere.
     pub fn with_files_in(&self, folder: &Path) -> Spec {
         let mut tree = self.encode();
         rename_files(&mut tree, &mut |file| folder.join(file).to_string_lossy().into());
@@ -48,7 +48,7 @@ impl Spec {
     }
 }
 
-/// Adds the pointers of all fields of objects below a value, inner ones first.
+/// Appends the JSON pointer of every object field below `value`, children before their parent.
 fn collect(value: &Json, path: &str, paths: &mut Vec<String>) {
     match value {
         Json::Object(fields) => {
@@ -59,8 +59,8 @@ fn collect(value: &Json, path: &str, paths: &mut Vec<String>) {
             }
         }
         Json::Array(list) => {
-            for (number, value) in list.iter().enumerate() {
-                collect(value, &format!("{path}/{number}"), paths);
+            for (index, value) in list.iter().enumerate() {
+                collect(value, &format!("{path}/{index}"), paths);
             }
         }
         _ => {}
@@ -108,10 +108,12 @@ mod tests {
         let text = r#"{ "version": 1, "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
             "script": [ { "at": "1s", "client": "ann", "get": { "key": "K", "r": 1 } } ] }"#;
         let spec = load(&Memory::new("x.json", text), &[]).expect("it is a scenario").base;
-        let paths = |test: &dyn Fn(&str) -> bool| spec.said().into_iter().filter(|path| test(path)).collect::<Vec<_>>();
-        let plainer = spec.without(&paths(&|path| path.ends_with("/r"))).expect("both have defaults");
-        assert_eq!((plainer.cluster.replication.r, plainer.cluster.replication.w), (2, 3));
-        assert!(!plainer.said().contains(&"/script/0/get/r".to_string()));
+        let paths = |predicate: &dyn Fn(&str) -> bool| {
+            spec.said().into_iter().filter(|path| predicate(path)).collect::<Vec<_>>()
+        };
+        let reduced = spec.without(&paths(&|path| path.ends_with("/r"))).expect("both have defaults");
+        assert_eq!((reduced.cluster.replication.r, reduced.cluster.replication.w), (2, 3));
+        assert!(!reduced.said().contains(&"/script/0/get/r".to_string()));
         assert!(spec.without(&paths(&|path| path.ends_with("/key"))).is_none(), "a get is of a key");
     }
 }

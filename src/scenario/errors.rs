@@ -1,7 +1,7 @@
-//! Collects all errors of a scenario, each with its source location, its path and its reason.
+//! Collects the errors of a scenario, each with its source location, path and message.
 //!
-//! At most twenty errors are shown, and the rest are counted. Paths are written as `--set` and sweeps take them, so
-//! that a user can copy one to fix the error.
+//! At most twenty errors are shown, and the rest are counted. Paths use the syntax of `--set` and sweep axes, so that
+//! users can copy one to fix the error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,11 +15,11 @@ use super::json::{Node, Origin, nearest_place};
 use super::text::{escape_control_chars, lone_cr_to_lf};
 use crate::cluster::notice::{Notice, NoticeKind, NoticeKinds};
 
-/// Longest path and longest message, in characters. A name or value in a file may have megabytes.
+/// The maximum lengths of a path and a message, in characters. A name or value in a file can be megabytes long.
 const LONGEST_PATH: usize = 200;
 const LONGEST: usize = 2_000;
 
-/// How many errors are kept; the rest is only counted.
+/// The maximum number of stored errors. Further errors are only counted.
 const KEPT_AT_MOST: usize = 500;
 
 /// One error in a scenario.
@@ -27,33 +27,33 @@ const KEPT_AT_MOST: usize = 500;
 pub struct Problem {
     /// The source location of the offending value.
     pub origin: Origin,
-    /// The path of the field, empty for the whole file.
+    /// The path of the field, or empty if the error concerns the whole file.
     pub path: String,
-    /// What is wrong, what was found, what is allowed.
+    /// A description of the error, with the value found and the values allowed.
     pub message: String,
 }
 
-/// What decoding has found wrong with a value.
+/// The category of a decoding error.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum MistakeKind {
     UnknownField,
-    /// The object lacks this field, or all of a group that begins with it.
+    /// The object lacks this field, or every field of the group that starts with it.
     MissingField(String),
-    /// It has the wrong JSON type, or is no form of its choice.
+    /// The value has the wrong JSON type, or is not a variant of its choice.
     Shape,
     Value,
 }
 
-/// A problem of decoding, with what is needed to mend it.
+/// A decoding error, with the details needed to suggest a fix.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Mistake {
     pub kind: MistakeKind,
-    /// The steps of its path. The problem's own path may be shortened, and a step may have a dot.
+    /// The path segments. `problem.path` cannot replace them: it may be shortened, and a segment may contain a dot.
     pub steps: Vec<String>,
     pub problem: Problem,
 }
 
-/// Errors and notices of one scenario, and the path at which the reader currently is.
+/// Accumulates the errors and notices of one scenario, and tracks the path that is being decoded.
 #[derive(Clone, Debug, Default)]
 pub struct Errors {
     file: Arc<str>,
@@ -61,36 +61,37 @@ pub struct Errors {
     problems: Vec<Problem>,
     uncounted: usize,
     remarks: Box<Remarks>,
-    /// The steps of the current path in one buffer, and where each begins: every field that is decoded is a step.
+    /// The segments of the current path, concatenated, and their start offsets. One buffer is used because every
+    /// decoded field pushes a segment.
     path: (String, Vec<usize>),
 }
 
-/// Where the values of a merged text were written.
+/// A source map from the text merged by `extends` back to the original files.
 #[derive(Debug, Default)]
 pub struct Bases {
-    /// The name and the text of each file, the scenario's own first.
+    /// The name and text of each file, starting with the scenario's own.
     pub(super) files: Vec<(String, String)>,
-    /// By the first byte of a value or a field's name in the merged text: its file, and its place there.
+    /// Maps the start offset of a value or field name in the merged text to its file index and original location.
     pub(super) places: BTreeMap<u32, (usize, Origin)>,
-    /// The `clients` and the `chaos` of the nearest base that has clients, as overrides.
+    /// The `clients` and `chaos` of the nearest base that has clients, as overrides.
     pub(crate) workload: Vec<(String, String)>,
     /// Warnings from merging the files.
     pub(super) notices: Vec<String>,
 }
 
 impl Bases {
-    /// The names of the scenario's file and of its bases.
+    /// Returns the file names of the scenario and its bases.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.files.iter().map(|(name, _)| name.as_str())
     }
 
-    /// The number of the file that a place of the merged text comes from.
+    /// Returns the index of the file that a location in the merged text comes from.
     pub(super) fn file_of(&self, origin: &Origin) -> Option<usize> {
         let Origin::File { start, .. } = origin else { return None };
         Some(self.places.get(start)?.0)
     }
 
-    /// The name and the text of the file that a place of the merged text comes from, and the place there.
+    /// Maps a location in the merged text to the original file's name and text, and the location in that file.
     fn of(&self, origin: &Origin) -> Option<(&str, &str, &Origin)> {
         let Origin::File { start, .. } = origin else { return None };
         let (file, origin) = self.places.get(start)?;
@@ -98,7 +99,7 @@ impl Bases {
     }
 }
 
-/// The information that is collected besides the errors.
+/// State that is collected alongside the errors.
 #[derive(Clone, Debug, Default)]
 struct Remarks {
     mistakes: Vec<Mistake>,
@@ -116,89 +117,92 @@ impl Errors {
         Errors { file: file.into(), text: lone_cr_to_lf(text).into(), ..Errors::default() }
     }
 
-    /// Traces the places of a merged text back to its files.
+    /// Attaches the source map of a merged text.
     pub(super) fn with_bases(mut self, bases: Option<Arc<Bases>>) -> Errors {
         self.remarks.bases = bases;
         self
     }
 
-    /// The name and the text of the file that has a place, which may be a base, and the place there.
+    /// Resolves `origin` to a file name, that file's text, and the location in it. The file may be a base.
     pub(crate) fn written<'a>(&'a self, origin: &'a Origin) -> (&'a str, &'a str, &'a Origin) {
         self.remarks.bases.as_ref().and_then(|bases| bases.of(origin)).unwrap_or((&self.file, &self.text, origin))
     }
 
-    /// Whether nothing is wrong so far.
+    /// Returns whether no errors have been recorded.
     pub fn is_empty(&self) -> bool {
         self.problems.is_empty()
     }
 
-    /// Whether the limit of stored errors is reached, so that further errors are only counted.
+    /// Returns whether the storage limit is reached, so that further errors are only counted.
     pub fn is_full(&self) -> bool {
         self.problems.len() >= KEPT_AT_MOST
     }
 
-    /// The problems so far, in the order in which they were found.
+    /// Returns the errors in the order in which they were recorded.
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
-    /// The paths of the fields that were given and do not exist.
+    /// Returns the paths of all unknown fields.
     pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
-        let unknown = self.remarks.mistakes.iter().filter(|mistake| mistake.kind == MistakeKind::UnknownField);
-        unknown.map(|mistake| mistake.problem.path.as_str())
+        let unknown = self.remarks.mistakes.iter().filter(|error| error.kind == MistakeKind::UnknownField);
+        unknown.map(|error| error.problem.path.as_str())
     }
 
-    /// Records a mistake at the current path.
+    /// Records a decoding error at the current path.
     pub(super) fn mistake(&mut self, kind: MistakeKind, origin: &Origin, message: String) {
         let (text, starts) = &self.path;
         let ends = starts.iter().copied().skip(1).chain([text.len()]);
-        let steps = starts.iter().zip(ends).map(|(&start, end)| text[start..end].to_string());
-        self.mistake_at(steps.collect(), kind, origin, message);
+        let segments = starts.iter().zip(ends).map(|(&start, end)| text[start..end].to_string());
+        self.mistake_at(segments.collect(), kind, origin, message);
     }
 
-    pub(super) fn mistake_at(&mut self, steps: Vec<String>, kind: MistakeKind, origin: &Origin, message: String) {
-        let known = self.problems.len();
-        self.error_at(steps.join("."), origin, message);
-        self.remarks.mistakes.extend(self.problems.get(known).map(|new| Mistake { kind, steps, problem: new.clone() }));
+    pub(super) fn mistake_at(&mut self, segments: Vec<String>, kind: MistakeKind, origin: &Origin, message: String) {
+        let index = self.problems.len();
+        self.error_at(segments.join("."), origin, message);
+        self.remarks.mistakes.extend(self.problems.get(index).map(|new| Mistake {
+            kind,
+            steps: segments,
+            problem: new.clone(),
+        }));
     }
 
-    /// All problems as mistakes. Those that were recorded with a path of their own are about a value.
+    /// Returns all errors with their kinds. Those recorded with an explicit path and no kind count as value errors.
     pub(super) fn mistakes(&self) -> Vec<Mistake> {
         let mut classified = self.remarks.mistakes.iter().peekable();
-        let mistake = |problem: &Problem| {
-            classified.next_if(|mistake| mistake.problem == *problem).cloned().unwrap_or_else(|| Mistake {
+        let classify = |problem: &Problem| {
+            classified.next_if(|error| error.problem == *problem).cloned().unwrap_or_else(|| Mistake {
                 kind: MistakeKind::Value,
                 steps: vec![problem.path.clone()],
                 problem: problem.clone(),
             })
         };
-        self.problems.iter().map(mistake).collect()
+        self.problems.iter().map(classify).collect()
     }
 
-    /// The warnings that do not make the scenario invalid.
+    /// Returns the warnings, which do not make the scenario invalid.
     pub fn notices(&self) -> &[String] {
         &self.remarks.notices
     }
 
-    /// Takes the problems out, leaving none.
+    /// Removes and returns all stored errors.
     pub fn take_problems(&mut self) -> Vec<Problem> {
         self.remarks.mistakes.clear();
         std::mem::take(&mut self.problems)
     }
 
-    /// Records that the value at the current path is wrong.
+    /// Records an invalid value at the current path.
     pub fn error(&mut self, origin: &Origin, message: impl Into<String>) {
         self.mistake(MistakeKind::Value, origin, message.into());
     }
 
-    /// Records an error at the current path, and returns `None` for the caller to pass on.
+    /// Records an error at the current path, and returns `None` for the caller to propagate.
     pub fn refuse<T>(&mut self, origin: &Origin, message: impl Into<String>) -> Option<T> {
         self.error(origin, message);
         None
     }
 
-    /// Records an error at a path of its own. The same error is recorded once: the settings of a
-    /// sweep share most of their fields.
+    /// Records an error at `path`. Duplicates are dropped, because the settings of a sweep share most of their fields.
     pub fn error_at(&mut self, path: String, origin: &Origin, message: impl Into<String>) {
         if self.is_full() {
             self.uncounted += 1;
@@ -219,21 +223,21 @@ impl Errors {
         self.uncounted += errors;
     }
 
-    /// Records an error about a path of a tree.
+    /// Records an error at `path`, looking up its source location in `tree`.
     pub fn error_in(&mut self, tree: &Node, path: &str, message: impl Into<String>) {
         // Locating a path searches each list along it, so it is skipped for errors that are only counted.
         let origin = if self.is_full() { &Origin::Nowhere } else { nearest_place(tree, path) };
         self.error_at(path.to_string(), origin, message);
     }
 
-    /// Replaces the message of each problem for which `better` returns a new one.
-    pub(super) fn reword(&mut self, better: impl Fn(&Problem) -> Option<String>) {
+    /// Replaces the message of each error for which `rewrite` returns a new one.
+    pub(super) fn reword(&mut self, rewrite: impl Fn(&Problem) -> Option<String>) {
         for problem in &mut self.problems {
-            problem.message = better(problem).unwrap_or(std::mem::take(&mut problem.message));
+            problem.message = rewrite(problem).unwrap_or(std::mem::take(&mut problem.message));
         }
     }
 
-    /// Records a notice, once.
+    /// Records a notice, unless it is a duplicate.
     pub fn notice(&mut self, text: impl Into<String>) {
         self.notice_of_kind(NoticeKind::Other, &text.into());
     }
@@ -254,19 +258,19 @@ impl Errors {
         self.remarks.notices.iter().map(|text| self.remarks.kinds.notice(text)).collect()
     }
 
-    /// Runs `inner` with `step` appended to the current path.
+    /// Runs `inner` with `segment` appended to the current path.
     // This function is instantiated for each field of a scenario, so its body must stay small.
-    pub fn within<T>(&mut self, step: &str, inner: impl FnOnce(&mut Errors) -> T) -> T {
-        self.enter(step);
+    pub fn within<T>(&mut self, segment: &str, inner: impl FnOnce(&mut Errors) -> T) -> T {
+        self.enter(segment);
         let result = inner(self);
         self.leave();
         result
     }
 
     #[inline(never)]
-    fn enter(&mut self, step: &str) {
+    fn enter(&mut self, segment: &str) {
         self.path.1.push(self.path.0.len());
-        self.path.0.push_str(step);
+        self.path.0.push_str(segment);
     }
 
     #[inline(never)]
@@ -274,31 +278,31 @@ impl Errors {
         self.path.0.truncate(self.path.1.pop().expect("a step was entered"));
     }
 
-    /// The errors as a terminal shows them: each with the line of the file it speaks of.
+    /// Renders the errors for a terminal, each with an excerpt of its source line.
     pub fn render(&self) -> String {
         use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
         let renderer = Renderer::plain();
         let mut out = String::new();
-        let mut before = None;
+        let mut previous_origin = None;
         for problem in self.problems.iter().take(SHOWN_AT_MOST) {
             let title = problem.title();
-            let is_marked = before.replace(&problem.origin) == Some(&problem.origin);
+            let is_repeated_origin = previous_origin.replace(&problem.origin) == Some(&problem.origin);
             let (file, text, origin) = self.written(&problem.origin);
             match origin {
                 // All errors of a data file point to the same spot in the scenario, whose excerpt is shown only once.
-                Origin::File { .. } if is_marked => out.push_str(&format!("error: {title}")),
+                Origin::File { .. } if is_repeated_origin => out.push_str(&format!("error: {title}")),
                 Origin::File { start, end, .. } if (*end as usize) <= text.len() && !text.is_empty() => {
-                    // A whole object as excerpt would bury the reason, so only its first line is marked.
+                    // Highlight only the first line, because quoting a whole object would bury the message.
                     let start = *start as usize;
                     let end = *end as usize;
                     let marked = text.get(start..end).unwrap_or("").chars().take(LONGEST_PATH);
                     let end = start + marked.take_while(|c| *c != '\n').map(char::len_utf8).sum::<usize>();
-                    let (from, first_line, excerpt) = excerpt(text, start, end);
+                    let (excerpt_start, first_line, excerpt) = excerpt(text, start, end);
                     let group = Level::ERROR.primary_title(title.as_str()).element(
                         Snippet::source(excerpt)
                             .path(file)
                             .line_start(first_line)
-                            .annotation(AnnotationKind::Primary.span(start - from..end - from)),
+                            .annotation(AnnotationKind::Primary.span(start - excerpt_start..end - excerpt_start)),
                     );
                     out.push_str(&renderer.render(&[group]));
                 }
@@ -306,34 +310,34 @@ impl Errors {
             }
             out.push('\n');
         }
-        if let Some(more) = self.more() {
-            out.push_str(&more);
+        if let Some(summary) = self.more() {
+            out.push_str(&summary);
             out.push('\n');
         }
         out
     }
 
     fn more(&self) -> Option<String> {
-        let more = self.problems.len().saturating_sub(SHOWN_AT_MOST) + self.uncounted;
-        (more > 0).then(|| format!("{}: and {more} more", self.file))
+        let omitted = self.problems.len().saturating_sub(SHOWN_AT_MOST) + self.uncounted;
+        (omitted > 0).then(|| format!("{}: and {omitted} more", self.file))
     }
 }
 
-/// The line of `text` around `start..end`: where it begins, its number, and its text. A file may be
-/// one line of megabytes, so a long line is cut near the mark.
+/// Returns the start offset, line number and text of the line around `start..end`. A file may be a single line of
+/// several megabytes, so long lines are truncated near the range.
 fn excerpt(text: &str, start: usize, end: usize) -> (usize, usize, &str) {
     const WIDTH: usize = 200;
-    let line = text[..start].rfind('\n').map_or(0, |at| at + 1);
-    let mut from = line.max(start.saturating_sub(WIDTH));
+    let line_start = text[..start].rfind('\n').map_or(0, |offset| offset + 1);
+    let mut from = line_start.max(start.saturating_sub(WIDTH));
     while !text.is_char_boundary(from) {
         from += 1;
     }
-    let mut to = text[end..].find('\n').map_or(text.len(), |at| end + at).min(end + WIDTH);
+    let mut to = text[end..].find('\n').map_or(text.len(), |offset| end + offset).min(end + WIDTH);
     while !text.is_char_boundary(to) {
         to -= 1;
     }
-    let number = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
-    (from, number, &text[from..to])
+    let line_number = text.as_bytes()[..start].iter().filter(|byte| **byte == b'\n').count() + 1;
+    (from, line_number, &text[from..to])
 }
 
 impl Problem {
@@ -342,15 +346,15 @@ impl Problem {
     }
 }
 
-/// One line per error: `file:line:col: path.to.field: what is wrong`.
+/// Formats one line per error: `file:line:col: path.to.field: message`.
 impl fmt::Display for Errors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for problem in self.problems.iter().take(SHOWN_AT_MOST) {
             let (file, _, origin) = self.written(&problem.origin);
             writeln!(f, "{file}{origin}: {}", problem.title())?;
         }
-        if let Some(more) = self.more() {
-            writeln!(f, "{more}")?;
+        if let Some(summary) = self.more() {
+            writeln!(f, "{summary}")?;
         }
         Ok(())
     }
@@ -358,14 +362,14 @@ impl fmt::Display for Errors {
 
 impl std::error::Error for Errors {}
 
-/// The text without its middle, if it is too long.
-fn brief(text: String, longest: usize) -> String {
-    if text.len() <= longest || text.chars().count() <= longest {
+/// Replaces the middle of `text` with an ellipsis if it has more than `max_chars` characters.
+fn brief(text: String, max_chars: usize) -> String {
+    if text.len() <= max_chars || text.chars().count() <= max_chars {
         return text;
     }
-    let byte_offset = |byte_offset: Option<(usize, char)>| byte_offset.map_or(0, |(at, _)| at);
-    let head = byte_offset(text.char_indices().nth(longest / 2));
-    let tail = byte_offset(text.char_indices().nth_back(longest / 2));
+    let byte_offset = |byte_offset: Option<(usize, char)>| byte_offset.map_or(0, |(offset, _)| offset);
+    let head = byte_offset(text.char_indices().nth(max_chars / 2));
+    let tail = byte_offset(text.char_indices().nth_back(max_chars / 2));
     format!("{}…{}", &text[..head], &text[tail..])
 }
 

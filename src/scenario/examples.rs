@@ -1,8 +1,8 @@
-//! The scenarios of `scenarios/`, which are part of the program.
+//! The built-in example scenarios, embedded from `scenarios/`.
 
 use super::source::Memory;
 
-/// The name of a file without `.json`, and its text.
+/// A file's stem (its name without `.json`) and text.
 type File = (&'static str, &'static str);
 
 macro_rules! by_purpose {
@@ -47,54 +47,54 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
         "lww-skew" "check";
 };
 
-/// The files that examples name.
+/// The data files that examples reference.
 const DATA: &[(&str, &str)] = &[("trace-replay.csv", include_str!("../../scenarios/trace-replay.csv"))];
 
 fn files() -> impl Iterator<Item = &'static File> {
     PURPOSES.iter().flat_map(|(_, files)| *files)
 }
 
-/// The example's name: the file's stem without a numbered prefix such as `ce-3-`. Files keep the prefix because users'
-/// commands contain their paths.
+/// Returns an example's name: the file stem without a numbered prefix such as `ce-3-`. Files keep the prefix because
+/// users' commands contain their paths.
 fn name_of(stem: &str) -> &str {
     let numbered = stem.strip_prefix("ce-").or_else(|| stem.strip_prefix('e')).and_then(|rest| rest.split_once('-'));
     numbered.filter(|(number, _)| number.parse::<u8>().is_ok()).map_or(stem, |(_, name)| name)
 }
 
-/// The names of all examples, in alphabetical order.
+/// Returns the names of all examples, in alphabetical order.
 pub fn names() -> impl Iterator<Item = &'static str> + Clone {
     let mut names: Vec<_> = stems().map(name_of).collect();
     names.sort_unstable();
     names.into_iter()
 }
 
-/// The names of their files without `.json`, under which they are found too.
+/// Returns the file stems of all examples, which [`find`] also accepts.
 pub fn stems() -> impl Iterator<Item = &'static str> {
     files().map(|(stem, _)| *stem)
 }
 
-/// Each purpose with the names of its examples; the first are those to begin with.
+/// Returns each category with the names of its examples, starting with the introductory ones.
 pub fn purposes() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
     PURPOSES.iter().map(|(purpose, files)| (*purpose, files.iter().map(|(stem, _)| name_of(stem)).collect()))
 }
 
 /// If `source` is a built-in example and an earlier release shipped `text` for it, returns the example with that text.
 pub(crate) fn as_released(source: &dyn super::Source, text: String) -> Option<Memory> {
-    let of = super::identity::of_data;
-    let (stem, _) = files().find(|(_, text)| of(text) == of(source.text()))?;
-    let line = format!("{stem} {:032x}", of(&text));
-    include_str!("earlier_examples.txt").lines().find(|known| *known == line)?;
+    let hash = super::identity::of_data;
+    let (stem, _) = files().find(|(_, text)| hash(text) == hash(source.text()))?;
+    let line = format!("{stem} {:032x}", hash(&text));
+    include_str!("earlier_examples.txt").lines().find(|entry| *entry == line)?;
     let mut earlier = Memory::new(source.stem(), &text);
     earlier.files = find(stem)?.files;
     Some(earlier)
 }
 
-/// Whether `text` is an unedited example, with any line endings.
+/// Returns whether `text` is an unmodified example, ignoring line endings.
 pub(crate) fn is_example(text: &str) -> bool {
     files().any(|(_, example)| example.lines().eq(text.lines()))
 }
 
-/// The example of this name.
+/// Looks up an example by name or file stem.
 pub fn find(name: &str) -> Option<Memory> {
     let (_, text) = files().find(|(stem, _)| *stem == name || name_of(stem) == name)?;
     let mut example = Memory::new(name, text);
@@ -123,6 +123,6 @@ mod tests {
             assert!(names().any(|other| other == name) && names().all(|other| other != stem));
         }
         assert!(names().any(|name| name == "equal-stamps"));
-        assert!(names().zip(names().skip(1)).all(|(one, next)| one < next), "no two have one name");
+        assert!(names().zip(names().skip(1)).all(|(previous, next)| previous < next), "no two have one name");
     }
 }

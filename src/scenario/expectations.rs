@@ -1,5 +1,5 @@
-//! Resolves and checks expectations: metrics and properties by name, bounds in their units, and the settings of the
-//! sweep that each expectation applies to.
+//! Resolves and validates expectations: their metric and property names, the units of their bounds, and the sweep
+//! settings that they apply to.
 
 use super::Setting;
 use super::Skipped;
@@ -19,12 +19,12 @@ use crate::cluster::notice::{Notice, NoticeKind, NoticeSubject};
 use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
 
-/// Bounds with their values: one, or one for each point along the axis (`None` skips).
+/// A bound with either one value, or one value per point of the `along` axis (`None` skips the point).
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedBound {
-    /// Which comparison.
+    /// The comparison operator.
     pub kind: BoundKind,
-    /// The values, in milliseconds, bytes, or as they are.
+    /// The values in the metric's unit: milliseconds, bytes or plain numbers.
     pub values: OneOrMany<Option<f64>>,
 }
 
@@ -39,7 +39,7 @@ pub struct Resolved {
     pub within: Option<Within>,
 }
 
-/// The bounds of an expectation by kind.
+/// Returns the name, kind and value of each bound field of an expectation.
 fn bounds_of(expectation: &Expectation) -> [(&'static str, BoundKind, &Option<Bounds>); 6] {
     [
         ("at_least", BoundKind::AtLeast, &expectation.at_least),
@@ -51,13 +51,13 @@ fn bounds_of(expectation: &Expectation) -> [(&'static str, BoundKind, &Option<Bo
     ]
 }
 
-/// Resolves an expectation about a metric; `None` for an expectation about a property.
+/// Resolves an expectation about a metric. Returns `Ok(None)` for an expectation about a property.
 ///
 /// # Errors
-/// Each invalid field, with the reason.
+/// Returns the name of each invalid field with an error message.
 pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(String, String)>> {
     let Some(path) = &expectation.metric else { return Ok(None) };
-    let mut wrong: Vec<(String, String)> = Vec::new();
+    let mut errors: Vec<(String, String)> = Vec::new();
     let metric = metrics::parse(path).map_err(|message| vec![("metric".to_string(), message)])?;
     let mut unit = metric.unit();
     let mut versus_metric = None;
@@ -65,7 +65,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         if let Some(path) = &versus.metric {
             match metrics::parse(path) {
                 Ok(metric) => versus_metric = Some(metric),
-                Err(message) => wrong.push(("versus.metric".into(), message)),
+                Err(message) => errors.push(("versus.metric".into(), message)),
             }
         }
         match versus.as_ {
@@ -73,7 +73,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
             Comparison::Difference
                 if versus_metric.as_ref().is_some_and(|versus_metric| versus_metric.unit() != unit) =>
             {
-                wrong.push(("versus.metric".into(), "a difference needs two metrics with the same unit".into()));
+                errors.push(("versus.metric".into(), "a difference needs two metrics with the same unit".into()));
             }
             Comparison::Difference => {}
         }
@@ -88,27 +88,27 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         };
         match values {
             Ok(values) => bounds.push(ResolvedBound { kind, values }),
-            Err(message) => wrong.push((name.into(), message)),
+            Err(message) => errors.push((name.into(), message)),
         }
     }
-    if bounds.is_empty() && wrong.is_empty() {
+    if bounds.is_empty() && errors.is_empty() {
         let names = bounds_of(expectation).map(|(name, ..)| name).join(", ");
-        wrong.push((String::new(), format!("an expectation about a metric needs a bound: one of {names}")));
+        errors.push((String::new(), format!("an expectation about a metric needs a bound: one of {names}")));
     }
     let within = expectation.within.as_ref().and_then(|within| {
-        parse_within(within, unit).map_err(|error| wrong.push(("within".into(), error.into()))).ok()
+        parse_within(within, unit).map_err(|error| errors.push(("within".into(), error.into()))).ok()
     });
     match (&expectation.close_to, &expectation.within) {
         (Some(_), None) => {
-            wrong.push(("close_to".into(), "needs `within`: \"2%\", a value in the metric's unit, or \"4se\"".into()))
+            errors.push(("close_to".into(), "needs `within`: \"2%\", a value in the metric's unit, or \"4se\"".into()))
         }
-        (None, Some(_)) => wrong.push(("within".into(), "requires `close_to`".into())),
+        (None, Some(_)) => errors.push(("within".into(), "requires `close_to`".into())),
         _ => {}
     }
     if matches!(within, Some(Within::StandardErrors(_))) && expectation.over != Some(Over::Mean) {
-        wrong.push(("within".into(), "standard errors need `over`: \"mean\"".into()));
+        errors.push(("within".into(), "standard errors need `over`: \"mean\"".into()));
     }
-    if wrong.is_empty() { Ok(Some(Resolved { metric, versus: versus_metric, bounds, within })) } else { Err(wrong) }
+    if errors.is_empty() { Ok(Some(Resolved { metric, versus: versus_metric, bounds, within })) } else { Err(errors) }
 }
 
 fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
@@ -126,8 +126,8 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
     if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Within::Absolute(value)) }
 }
 
-/// Replaces each value in a `where` by the axis point that it matches, since a setting does not know the other points
-/// of its axes.
+/// Replaces each value in a `where` with the axis point that it matches. This is done up front because a setting does
+/// not know the other points of its axes.
 pub(super) fn normalize_where_values(base: &mut Spec) {
     for Expectation { where_, versus, .. } in &mut base.expect {
         let conditions = where_.iter_mut().chain(versus.iter_mut().flat_map(|versus| &mut versus.where_));
@@ -135,45 +135,45 @@ pub(super) fn normalize_where_values(base: &mut Spec) {
             let Some(points) = base.sweep.axes.iter().find(|axis| axis.name.0 == *name).map(points_of) else {
                 continue;
             };
-            let spell = |value: &mut Scalar| *value = matching_point(value, &points).clone();
+            let normalize = |value: &mut Scalar| *value = matching_point(value, &points).clone();
             match values {
-                OneOrMany::One(value) => spell(value),
-                OneOrMany::Many(values) => values.iter_mut().for_each(spell),
+                OneOrMany::One(value) => normalize(value),
+                OneOrMany::Many(values) => values.iter_mut().for_each(normalize),
             }
         }
     }
 }
 
-/// The first point that equals `wanted` as a quantity. Returns `wanted` itself if it names a point exactly, or matches
-/// none.
-fn matching_point<'a>(wanted: &'a Scalar, points: &'a [Scalar]) -> &'a Scalar {
-    if points.iter().any(|point| names(wanted, point)) {
-        return wanted;
+/// Returns the first point that equals `selector` as a quantity, or `selector` itself if it matches a point exactly or
+/// matches none.
+fn matching_point<'a>(selector: &'a Scalar, points: &'a [Scalar]) -> &'a Scalar {
+    if points.iter().any(|point| names(selector, point)) {
+        return selector;
     }
-    points.iter().find(|point| same_label(&wanted.label(), &point.label())).unwrap_or(wanted)
+    points.iter().find(|point| same_label(&selector.label(), &point.label())).unwrap_or(selector)
 }
 
-/// Whether a setting is one of those that `condition` names.
+/// Returns whether the setting with these axis `values` satisfies `condition`.
 pub fn matches(values: &[AxisValue], condition: Option<&Where>) -> bool {
-    condition.into_iter().flat_map(Map::iter).all(|(axis, wanted)| {
+    condition.into_iter().flat_map(Map::iter).all(|(axis, selector)| {
         let value = values.iter().find(|value| value.axis == axis);
-        value.is_some_and(|value| wanted.as_slice().iter().any(|wanted| names(wanted, &value.value)))
+        value.is_some_and(|value| selector.as_slice().iter().any(|selector| names(selector, &value.value)))
     })
 }
 
-/// Whether a value of `where` names a point: the same value, or its label.
-fn names(wanted: &Scalar, point: &Scalar) -> bool {
+/// Returns whether a value in a `where` matches an axis point, by value or by label.
+fn names(selector: &Scalar, point: &Scalar) -> bool {
     // An override turns the label "3" into a number.
-    wanted.same_as(point) || wanted.label() == point.label()
+    selector.same_as(point) || selector.label() == point.label()
 }
 
-/// The setting that `values` is compared with, which differs only on the axes that `versus` names.
+/// Finds the setting to compare `values` with, which differs only on the axes listed in `versus`.
 pub fn counterpart<'a>(values: &[AxisValue], versus: &Versus, settings: &'a [Setting]) -> Option<&'a Setting> {
     settings.iter().find(|setting| {
-        setting.values.iter().zip(values).all(|(there, here)| {
-            match versus.where_.as_ref().and_then(|condition| condition.get(&there.axis)) {
-                Some(wanted) => wanted.as_slice().iter().any(|wanted| names(wanted, &there.value)),
-                None => there == here,
+        setting.values.iter().zip(values).all(|(candidate, current)| {
+            match versus.where_.as_ref().and_then(|condition| condition.get(&candidate.axis)) {
+                Some(selector) => selector.as_slice().iter().any(|selector| names(selector, &candidate.value)),
+                None => candidate == current,
             }
         })
     })
@@ -193,12 +193,12 @@ impl Checker<'_> {
     }
 }
 
-/// Checks all expectations against the vocabulary, the axes and the settings.
+/// Validates all expectations against the known metrics and properties, the axes and the settings.
 pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
-    let all_judged = settings.iter().all(|setting| setting.spec.measure.judge);
-    for (number, expectation) in numbered(tree, &base.expect) {
-        let mut checker = Checker { tree, cx, number };
-        if !all_judged {
+    let has_checker = settings.iter().all(|setting| setting.spec.measure.judge);
+    for (index, expectation) in numbered(tree, &base.expect) {
+        let mut checker = Checker { tree, cx, number: index };
+        if !has_checker {
             check_needs_no_judge(&mut checker, expectation);
         }
         match resolve(expectation) {
@@ -209,7 +209,7 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
                 }
             }
             Ok(None) => {}
-            Err(wrong) => wrong.into_iter().for_each(|(field, message)| checker.fail(&field, message)),
+            Err(errors) => errors.into_iter().for_each(|(field, message)| checker.fail(&field, message)),
         }
         match &expectation.property {
             Some(name) => check_property(&mut checker, name, expectation, settings),
@@ -218,29 +218,29 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
         check_failure_rates(&mut checker, expectation, settings);
         check_along(&mut checker, base, expectation);
         let versus = expectation.versus.as_ref();
-        let mut known = check_where(&mut checker, base, "where", expectation.where_.as_ref());
-        known &= check_where(&mut checker, base, "versus.where", versus.and_then(|versus| versus.where_.as_ref()));
-        if known {
+        let mut is_valid = check_where(&mut checker, base, "where", expectation.where_.as_ref());
+        is_valid &= check_where(&mut checker, base, "versus.where", versus.and_then(|versus| versus.where_.as_ref()));
+        if is_valid {
             check_settings(&mut checker, expectation, settings, skipped);
         }
     }
 }
 
-/// Adds a notice about a percentile below 1, which was probably meant as a share.
+/// Warns about a percentile below 1, which was probably intended as a fraction.
 fn check_percentile(checker: &mut Checker<'_>, metric: &Metric) {
     let name = metric.to_string();
     let Some((family, digits)) = name.split_once(".p0.") else { return };
     let digits = format!("{digits:0<2}");
-    let meant = Metric::from_path(&format!("{family}.p{}.{:0<1}", &digits[..2], &digits[2..]));
-    let hint = meant.map_or_else(String::new, |meant| format!("; did you mean `{meant}`?"));
+    let intended = Metric::from_path(&format!("{family}.p{}.{:0<1}", &digits[..2], &digits[2..]));
+    let hint = intended.map_or_else(String::new, |intended| format!("; did you mean `{intended}`?"));
     let text =
         format!("expect.{}: percentiles go from 0 to 100, so `{name}` is near the minimum{hint}", checker.number);
     checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
 }
 
-/// Adds a notice about a bound above 1 on a share, which was probably meant in percent.
+/// Warns about a bound above 1 on a fraction, which was probably intended as a percentage.
 fn check_shares(checker: &mut Checker<'_>, resolved: &Resolved) {
-    // Data can move several times, and a link can be given more than it carries.
+    // Data can move several times, and a link can be offered more than its capacity.
     let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
     if resolved.metric.unit() == Unit::Fraction && !may_exceed_one {
         for bound in &resolved.bounds {
@@ -254,30 +254,30 @@ fn check_shares(checker: &mut Checker<'_>, resolved: &Resolved) {
     }
 }
 
-/// Members of a list with their numbers in the file: a `null` takes a member out of the typed list.
+/// Pairs each decoded expectation with its index in the file, which can differ because decoding drops `null` items.
 pub fn numbered<'a, T>(tree: &Node, list: &'a [T]) -> Vec<(usize, &'a T)> {
-    let numbers: Vec<usize> = match tree.get("expect").map(|node| &node.value) {
+    let indices: Vec<usize> = match tree.get("expect").map(|node| &node.value) {
         Some(super::json::Value::List(nodes)) => {
-            (0..nodes.len()).filter(|at| nodes[*at].value != super::json::Value::Null).collect()
+            (0..nodes.len()).filter(|index| nodes[*index].value != super::json::Value::Null).collect()
         }
         _ => (0..list.len()).collect(),
     };
-    numbers.into_iter().zip(list).collect()
+    indices.into_iter().zip(list).collect()
 }
 
-/// Rejects expectations that need the judge where it is off. Only the judge knows what replicas hold and what sessions
-/// have seen.
+/// Rejects expectations that need the checker when `measure.judge` is off. Only the checker knows what replicas hold
+/// and what sessions have seen.
 fn check_needs_no_judge(checker: &mut Checker<'_>, expectation: &Expectation) {
-    let of_judge =
+    let needs_checker =
         |path: &Option<String>| path.as_deref().and_then(Metric::from_path).is_some_and(|metric| metric.needs_judge());
-    let versus = expectation.versus.as_ref().is_some_and(|versus| of_judge(&versus.metric));
+    let versus = expectation.versus.as_ref().is_some_and(|versus| needs_checker(&versus.metric));
     let fields = [
-        ("metric", of_judge(&expectation.metric)),
+        ("metric", needs_checker(&expectation.metric)),
         ("versus.metric", versus),
         ("property", expectation.property.is_some()),
     ];
-    for (field, asked) in fields {
-        if asked {
+    for (field, is_required) in fields {
+        if is_required {
             checker.fail(field, "needs the judge (checker), but `measure.judge` is false".into());
         }
     }
@@ -298,7 +298,7 @@ fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, set
     }
 }
 
-/// Whether a window means nothing for a metric.
+/// Returns whether `window` has no effect because `metric` is measured over the whole run.
 pub(crate) fn is_ignored(window: &str, metric: &Metric) -> bool {
     window != "all" && metric.is_of_the_whole_run() && !metric.has_windows()
 }
@@ -308,7 +308,7 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
         checker.fail("must", "requires `property`".into());
     }
     let Some(metric) = expectation.metric.as_deref().and_then(Metric::from_path) else { return };
-    let narrowed = [
+    let filters = [
         ("client", expectation.client.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
         ("region", expectation.region.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
         ("node", expectation.node.is_some(), Narrowing::Node, "load, hints, queues, repairs and moves"),
@@ -319,10 +319,10 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
             "faults.hits, faults.failures, sync.time, recovery.time and recovered.after",
         ),
     ];
-    for (field, given, scope, of) in narrowed {
-        // A node can also narrow the metrics of its own background work.
-        if given && metric.narrowing() != scope {
-            checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {of})"));
+    for (field, is_set, scope, allowed_metrics) in filters {
+        // A node filter also applies to the metrics of that node's background work.
+        if is_set && metric.narrowing() != scope {
+            checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {allowed_metrics})"));
         }
     }
     let versus = expectation.versus.as_ref();
@@ -348,7 +348,7 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
             checker.fail(field, "a property has no bounds".into());
         }
     }
-    let foreign = [
+    let metric_only_fields = [
         ("within", expectation.within.is_some()),
         ("versus", expectation.versus.is_some()),
         ("along", expectation.along.is_some()),
@@ -356,8 +356,8 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
         ("node", expectation.node.is_some()),
         ("step", expectation.step.is_some()),
     ];
-    for (field, given) in foreign {
-        if given {
+    for (field, is_set) in metric_only_fields {
+        if is_set {
             checker.fail(field, "requires `metric`".into());
         }
     }
@@ -370,7 +370,7 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
     let Some(property) = Property::from_name(name) else {
         let known = || Property::ALL.iter().map(|property| property.name()).chain(["all"]);
         let hint = match nearest_by_words(name, known()).or_else(|| nearest(name, known())) {
-Some(near) => format!("; did you mean `{near}`?"),
+Some(similar) => format!("; did you mean `{similar}`?"),
 None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_writes, read_your_writes, regular (no stale reads) and convergence".into(),
 };
         checker.fail("property", format!("unknown property {name:?}{hint}"));
@@ -379,14 +379,14 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     if expectation.must == Some(Must::Break) {
         return;
     }
-    let named: Vec<&Setting> =
+    let matching: Vec<&Setting> =
         settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref())).collect();
     let mut reasons = Vec::new();
-    for setting in &named {
+    for setting in &matching {
         match setting.spec.guarantee(property) {
             Guarantee::CannotHold(reason) => reasons.push(reason),
             Guarantee::NotGuaranteed(_) => {
-                // Any of them may be what a run shows.
+                // List every violated precondition, because a run may exhibit any of them.
                 let threats = setting.spec.threats();
                 let reason = property
                     .threats()
@@ -401,13 +401,13 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     }
     // A sweep skips the settings in which the property cannot hold. It is an error only if no setting remains.
     if let Some(reason) = reasons.first()
-        && reasons.len() == named.len()
+        && reasons.len() == matching.len()
     {
         checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
     } else if let Some(reason) = reasons.first() {
         let text =
-            format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), named.len());
-        // Reports name the settings.
+            format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), matching.len());
+        // Reports list the affected settings.
         checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
     }
 }
@@ -442,37 +442,38 @@ fn check_along(checker: &mut Checker<'_>, base: &Spec, expectation: &Expectation
 }
 
 fn check_where(checker: &mut Checker<'_>, base: &Spec, field: &str, condition: Option<&Where>) -> bool {
-    let mut known = true;
-    for (name, wanted) in condition.into_iter().flat_map(Map::iter) {
+    let mut is_valid = true;
+    for (name, selector) in condition.into_iter().flat_map(Map::iter) {
         let Some(axis) = base.sweep.axes.iter().find(|axis| axis.name.0 == name) else {
             let hint = suggestion(name, base.sweep.axes.iter().map(|axis| axis.name.0.as_str()));
             checker.fail(&format!("{field}.{name}"), format!("unknown axis {name:?}{hint}"));
-            known = false;
+            is_valid = false;
             continue;
         };
         let points = points_of(axis);
-        for wanted in wanted.as_slice() {
-            if !points.iter().any(|point| names(wanted, point)) {
+        for selector in selector.as_slice() {
+            if !points.iter().any(|point| names(selector, point)) {
                 let labels: Vec<String> = points.iter().map(Scalar::label).collect();
-                let hint = suggestion(&wanted.label(), labels.iter().map(String::as_str));
-                checker
-                    .fail(&format!("{field}.{name}"), format!("axis {name:?} has no point {:?}{hint}", wanted.label()));
-                known = false;
+                let hint = suggestion(&selector.label(), labels.iter().map(String::as_str));
+                checker.fail(
+                    &format!("{field}.{name}"),
+                    format!("axis {name:?} has no point {:?}{hint}", selector.label()),
+                );
+                is_valid = false;
             }
         }
     }
-    known
+    is_valid
 }
 
-/// Checks that an expectation applies to a setting that was not skipped, and that its counterpart for comparison
-/// exists.
+/// Checks that an expectation applies to at least one valid setting, and that a setting to compare it with exists.
 fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings: &[Setting], skipped: &[Skipped]) {
     let condition = expectation.where_.as_ref();
-    let named: Vec<&Setting> = settings.iter().filter(|setting| matches(&setting.values, condition)).collect();
-    if named.is_empty() {
+    let matching: Vec<&Setting> = settings.iter().filter(|setting| matches(&setting.values, condition)).collect();
+    if matching.is_empty() {
         let message = match skipped.iter().find(|setting| matches(&setting.values, condition)) {
-            Some(Skipped { values, because }) => {
-                format!("matches only combinations that are invalid and skipped ({}): {because}", describe(values))
+            Some(Skipped { values, because: reason }) => {
+                format!("matches only combinations that are invalid and skipped ({}): {reason}", describe(values))
             }
             None => "matches no combination of the sweep".into(),
         };
@@ -480,18 +481,18 @@ fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings
         return;
     }
     if let Some(versus) = &expectation.versus
-        && !named.iter().any(|setting| counterpart(&setting.values, versus, settings).is_some())
+        && !matching.iter().any(|setting| counterpart(&setting.values, versus, settings).is_some())
     {
         checker.fail(
             "versus",
-            format!("nothing to compare {} with: the other combination is skipped", describe(&named[0].values)),
+            format!("nothing to compare {} with: the other combination is skipped", describe(&matching[0].values)),
         );
     }
 }
 
 pub(crate) const CAN_FAIL: &str = "can fail in this configuration";
 
-/// The notice for a property that is asserted without a guarantee.
+/// Builds the notice for a property that is asserted but not guaranteed.
 fn can_fail_notice(property: &str, reasons: &str) -> Notice {
     Notice::new(NoticeKind::Unguaranteed, format!("property {property} {CAN_FAIL}: {reasons}"))
         .with_subject(NoticeSubject::Property { name: property.into(), reasons: reasons.into() })

@@ -1,7 +1,7 @@
-//! `extends`: a scenario that is written as changes to a base file.
+//! Implements `extends`, which defines a scenario as changes to a base file.
 //!
-//! The files are merged into one text before anything else reads them, so results, hashes and derived scenarios know of no
-//! base. Only errors are traced back to the file that has the value.
+//! The files are merged into one text before anything else reads them, so results, hashes and derived scenarios never
+//! see a base. Only errors are mapped back to the file that defines the value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,48 +17,49 @@ use super::switches::{SwitchRule, kept_settings};
 use super::{layout, paths, regression, shared_schema, short_forms, text};
 
 const FIELD: &str = "extends";
-/// The most bases below a scenario.
+/// The maximum length of a chain of bases.
 const BASES_MAX: usize = 8;
-/// The fields that speak of one file. With the name of its base, each scenario of a folder would write to one directory.
+/// Fields that describe a single file. If `name` were inherited, all scenarios with the same base would write to the
+/// same directory.
 const NOT_INHERITED: [&str; 5] = ["$schema", "name", "about", "claims", "digest"];
 
 impl Bases {
-    /// Records the places of a tree that was parsed from the merged text.
-    fn trace(&mut self, merged: &Node, written: &Written) {
-        self.add(&merged.origin, &written.place);
-        let parts: Vec<&Node> = match &merged.value {
+    /// Adds a tree parsed from the merged text to the source map.
+    fn trace(&mut self, merged: &Node, locations: &Written) {
+        self.add(&merged.origin, &locations.place);
+        let nodes: Vec<&Node> = match &merged.value {
             Value::List(list) => list.iter().collect(),
             Value::Map(entries) => {
-                for (entry, part) in entries.iter().zip(&written.parts) {
-                    self.add(&entry.origin, &part.name);
+                for (entry, child) in entries.iter().zip(&locations.parts) {
+                    self.add(&entry.origin, &child.name);
                 }
                 entries.iter().map(|entry| &entry.node).collect()
             }
             _ => Vec::new(),
         };
-        for (node, part) in parts.into_iter().zip(&written.parts) {
-            self.trace(node, part);
+        for (node, child) in nodes.into_iter().zip(&locations.parts) {
+            self.trace(node, child);
         }
     }
 
     /// Warns about each distribution whose percentiles come from several files, since an inherited tail is easy to miss.
-    fn note_inherited_percentiles(&mut self, node: &Node, written: &Written, shapes: &Shapes, path: &str) {
+    fn note_inherited_percentiles(&mut self, node: &Node, locations: &Written, shapes: &Shapes, path: &str) {
         // Lists are replaced as a whole, so their contents come from one file.
         let Value::Map(entries) = &node.value else { return };
-        let fields = entries.iter().zip(&written.parts).filter(|(entry, _)| entry.node.value != Value::Null);
+        let fields = entries.iter().zip(&locations.parts).filter(|(entry, _)| entry.node.value != Value::Null);
         if !shapes.is_percentiles() {
-            for (entry, part) in fields {
+            for (entry, field_locations) in fields {
                 let name = shapes.field_name(&entry.name).unwrap_or(&entry.name);
                 let path = if path.is_empty() { name.into() } else { format!("{path}.{name}") };
-                self.note_inherited_percentiles(&entry.node, part, &shapes.field(name), &path);
+                self.note_inherited_percentiles(&entry.node, field_locations, &shapes.field(name), &path);
             }
             return;
         }
 
-        let Some(top_file) = fields.clone().map(|(_, part)| part.place.0).min() else { return };
+        let Some(top_file) = fields.clone().map(|(_, field_locations)| field_locations.place.0).min() else { return };
         let mut inherited = Vec::new();
-        for (entry, part) in fields {
-            let file = part.place.0;
+        for (entry, field_locations) in fields {
+            let file = field_locations.place.0;
             if file != top_file {
                 inherited.push(format!("`{}` ({}) from {}", entry.name, entry.node.brief(), self.files[file].0));
             }
@@ -69,14 +70,14 @@ impl Bases {
         }
     }
 
-    fn add(&mut self, merged: &Origin, written: &(usize, Origin)) {
+    fn add(&mut self, merged: &Origin, locations: &(usize, Origin)) {
         if let Origin::File { start, .. } = merged {
-            self.places.insert(*start, written.clone());
+            self.places.insert(*start, locations.clone());
         }
     }
 }
 
-/// The places of a value, of its name if it is a field, and of its parts, each with the number of its file.
+/// The original locations of a value, its field name (if any) and its children, each with a file index.
 #[derive(Clone)]
 struct Written {
     name: (usize, Origin),
@@ -95,18 +96,19 @@ impl Written {
     }
 }
 
-/// A scenario whose text is that of its files merged.
+/// A source whose text is the result of merging a scenario with its bases.
 struct Merged {
     own: Arc<dyn Source + Send>,
     text: String,
     bases: Result<Arc<Bases>, Errors>,
 }
 
-/// The source with its bases merged in, if it names one. What is wrong with them is reported when the scenario is read.
+/// Merges in the bases of `source`, if it has any. Merge errors are reported later, when the scenario is loaded.
 pub(crate) fn resolved(source: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
-    let has_word =
+    let mentions_extends =
         source.text().as_bytes().windows(FIELD.len()).any(|word| word.eq_ignore_ascii_case(FIELD.as_bytes()));
-    let tree = if has_word { json::parse(source.text(), source.comments(), &mut Errors::default()) } else { None };
+    let tree =
+        if mentions_extends { json::parse(source.text(), source.comments(), &mut Errors::default()) } else { None };
     let Some(tree) = tree.filter(|tree| field(tree, FIELD).is_some()) else { return source };
     let (text, bases) = match merge_all(&*source, tree) {
         Ok((text, bases)) => (text, Ok(Arc::new(bases))),
@@ -115,11 +117,12 @@ pub(crate) fn resolved(source: Arc<dyn Source + Send>) -> Arc<dyn Source + Send>
     Arc::new(Merged { own: source, text, bases })
 }
 
-/// Adds to each error about a conflict with an inherited field where that comes from, since the user does not see it.
+/// Adds the defining file to each error about a conflict with an inherited field, which the user does not see in their
+/// own file.
 pub(super) fn name_bases(tree: &Node, source: &dyn Source, errors: &mut Errors) {
     let Some(Ok(bases)) = source.bases() else { return };
     errors.reword(|Problem { origin, path, message }| {
-        let objects = [Some(&path[..]), path.rsplit_once('.').map(|(above, _)| above)];
+        let objects = [Some(&path[..]), path.rsplit_once('.').map(|(parent, _)| parent)];
         let inherited = |name: &'_ str| {
             let node = objects.into_iter().find_map(|object| paths::get(tree, object?)?.given(name))?;
             let file = bases.file_of(&node.origin).filter(|file| Some(*file) > bases.file_of(origin).or(Some(0)))?;
@@ -144,7 +147,8 @@ fn without(tree: &mut Node, names: &[&str]) {
     }
 }
 
-/// A path that a file names, from the scenario's folder. It has slashes on any system, since it is part of the merged text.
+/// Resolves `path` relative to the directory of `file`. Joins with forward slashes on every platform, because the
+/// result becomes part of the merged text.
 fn beside(file: &str, path: &str) -> String {
     let folder = match file.rfind(['/', '\\']) {
         Some(end) if !Path::new(path).has_root() => &file[..=end],
@@ -153,7 +157,7 @@ fn beside(file: &str, path: &str) -> String {
     format!("{folder}{}", path.strip_prefix("./").unwrap_or(path))
 }
 
-/// Reads the chain of bases, each with its path from the scenario's folder.
+/// Reads the chain of bases. Returns each tree with its path relative to the scenario's directory.
 fn read_chain(
     source: &dyn Source,
     tree: Node,
@@ -163,38 +167,40 @@ fn read_chain(
     loop {
         let (path, tree) = &chain[chain.len() - 1];
         let (name, text) = &files[files.len() - 1];
-        let refuse = |field: &str, node: &Node, reason: String| {
+        let error_at = |field: &str, node: &Node, reason: String| {
             let mut errors = Errors::new(name, text);
             errors.error_at(field.into(), &node.origin, reason);
             errors
         };
-        // The merged text could not show it.
+        // Report duplicates now, because they would not appear in the merged text.
         if let Some((path, origin)) = repeated_field(tree) {
-            return Err(refuse(&path, &Node::new(Value::Null, origin.clone()), "this field is given twice".into()));
+            return Err(error_at(&path, &Node::new(Value::Null, origin.clone()), "this field is given twice".into()));
         }
         let version = chain.iter().find_map(|(_, tree)| field(tree, "version"));
         if let Some(other) = field(tree, "version").filter(|other| Some(*other) != version) {
             let reason = "differs from that of the file that extends this one, and versions have other defaults";
-            return Err(refuse("version", other, format!("{reason}; give it only here")));
+            return Err(error_at("version", other, format!("{reason}; give it only here")));
         }
-        let Some(named) = field(tree, FIELD) else { return Ok(chain) };
-        let wrong = |reason: String| refuse(FIELD, named, reason);
-        let path = named.as_text().filter(|path| !path.is_empty()).map(|base| beside(path, &base.replace('\\', "/")));
-        let path = path
-            .ok_or_else(|| wrong(format!("needs the path of one file, like \"base.json\", got {}", named.brief())))?;
+        let Some(base_node) = field(tree, FIELD) else { return Ok(chain) };
+        let extends_error = |reason: String| error_at(FIELD, base_node, reason);
+        let path =
+            base_node.as_text().filter(|path| !path.is_empty()).map(|base| beside(path, &base.replace('\\', "/")));
+        let path = path.ok_or_else(|| {
+            extends_error(format!("needs the path of one file, like \"base.json\", got {}", base_node.brief()))
+        })?;
         let bytes = source
             .file(&path)
-            .map_err(|reason| wrong(format!("{path}: {reason}; the path begins at this file's folder")))?;
-        let text = text::decode(bytes, MAX_BYTES).map_err(|error| wrong(error.in_file(&path).into()))?.text;
+            .map_err(|reason| extends_error(format!("{path}: {reason}; the path begins at this file's folder")))?;
+        let text = text::decode(bytes, MAX_BYTES).map_err(|error| extends_error(error.in_file(&path).into()))?.text;
         let name = beside(source.name(), &path);
         if let Some(first) =
-            files.iter().position(|(_, known)| *known == text).filter(|at| is_same(&files[*at].0, &name))
+            files.iter().position(|(_, seen_text)| *seen_text == text).filter(|index| is_same(&files[*index].0, &name))
         {
             let cycle: Vec<_> = files[first..].iter().chain([&files[first]]).map(|(name, _)| name.as_str()).collect();
-            return Err(wrong(format!("a cycle: {}", cycle.join(" extends "))));
+            return Err(extends_error(format!("a cycle: {}", cycle.join(" extends "))));
         }
         if chain.len() > BASES_MAX {
-            return Err(wrong(format!("a scenario may have at most {BASES_MAX} bases below it")));
+            return Err(extends_error(format!("a scenario may have at most {BASES_MAX} bases below it")));
         }
         let mut errors = Errors::new(&name, &text);
         let base = json::parse(&text, path.to_ascii_lowercase().ends_with(".jsonc"), &mut errors);
@@ -203,19 +209,19 @@ fn read_chain(
             _ => return Err(errors),
         };
         if !matches!(base.value, Value::Map(_)) {
-            return Err(wrong(format!("{path} must hold an object, got {}", base.brief())));
+            return Err(extends_error(format!("{path} must hold an object, got {}", base.brief())));
         }
         files.push((name, text));
         chain.push((path, base));
     }
 }
 
-/// The path and the place of the first field that its object has already.
+/// Returns the path and location of the first duplicate field.
 fn repeated_field(node: &Node) -> Option<(String, &Origin)> {
-    let within = |step: &str, node| repeated_field(node).map(|(path, origin)| (format!("{step}.{path}"), origin));
+    let within = |segment: &str, node| repeated_field(node).map(|(path, origin)| (format!("{segment}.{path}"), origin));
     let mut names = BTreeSet::new();
     match &node.value {
-        Value::List(list) => list.iter().enumerate().find_map(|(number, node)| within(&number.to_string(), node)),
+        Value::List(list) => list.iter().enumerate().find_map(|(index, node)| within(&index.to_string(), node)),
         Value::Map(entries) => {
             entries.iter().find_map(
                 |Entry { name, origin, node }| {
@@ -227,14 +233,14 @@ fn repeated_field(node: &Node) -> Option<(String, &Origin)> {
     }
 }
 
-/// Whether two paths may lead to one file.
+/// Returns whether two paths may refer to the same file.
 fn is_same(left: &str, right: &str) -> bool {
     let [left, right] = [left, right].map(|path| {
-        path.split(['/', '\\']).filter(|step| *step != ".").fold(Vec::new(), |mut steps, step| {
-            if step != ".." || steps.pop_if(|last| *last != "..").is_none() {
-                steps.push(step);
+        path.split(['/', '\\']).filter(|segment| *segment != ".").fold(Vec::new(), |mut segments, segment| {
+            if segment != ".." || segments.pop_if(|last| *last != "..").is_none() {
+                segments.push(segment);
             }
-            steps
+            segments
         })
     });
     left.ends_with(&right) || right.ends_with(&left)
@@ -254,15 +260,15 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
         }
         (Written::new(&tree, &tree.origin, file), tree)
     });
-    let (mut written, mut base) = layers.next().expect("a chain has the scenario itself");
-    for (mut layer_written, mut layer) in layers {
+    let (mut locations, mut base) = layers.next().expect("a chain has the scenario itself");
+    for (mut layer_locations, mut layer) in layers {
         if field(&base, "clients").is_some() {
-            let written = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
-            bases.workload = ["clients", "chaos"].into_iter().filter_map(written).collect();
+            let as_override = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
+            bases.workload = ["clients", "chaos"].into_iter().filter_map(as_override).collect();
         }
         let shapes = Shapes::new(&schema, [&*schema]);
         if let Some(origin) = field(&layer, regression::FIELD).map(|marker| marker.origin.clone()) {
-            let file = layer_written.place.0;
+            let file = layer_locations.place.0;
             let notices = regression::groups::fill_in(&mut layer, &base).map_err(|error| {
                 let (name, text) = &bases.files[file];
                 let mut errors = Errors::new(name, text);
@@ -270,16 +276,16 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
                 errors
             })?;
             bases.notices.extend(notices);
-            layer_written = Written::new(&layer, &layer.origin, file);
-            keep_system_under_test((&mut base, &mut written), &layer, &shapes);
+            layer_locations = Written::new(&layer, &layer.origin, file);
+            keep_system_under_test((&mut base, &mut locations), &layer, &shapes);
         }
-        resolve_switches((&mut base, &mut written), &mut layer, (&shapes, ""), rule, &mut bases.notices);
-        forget_replaced_origins(&mut base, &mut written, &layer);
-        merge((&mut base, &mut written), (layer, layer_written), &shapes);
+        resolve_switches((&mut base, &mut locations), &mut layer, (&shapes, ""), rule, &mut bases.notices);
+        forget_replaced_origins(&mut base, &mut locations, &layer);
+        merge((&mut base, &mut locations), (layer, layer_locations), &shapes);
     }
-    bases.note_inherited_percentiles(&base, &written, &Shapes::new(&schema, [&*schema]), "");
+    bases.note_inherited_percentiles(&base, &locations, &Shapes::new(&schema, [&*schema]), "");
     let text = layout::text(&base.to_json());
-    json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &written));
+    json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &locations));
     for (_, text) in &mut bases.files {
         *text = text::lone_cr_to_lf(text).into();
     }
@@ -287,31 +293,31 @@ fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors>
 }
 
 /// Removes the fields of `base` that the regression test `test` does not inherit.
-fn keep_system_under_test((base, written): (&mut Node, &mut Written), test: &Node, shapes: &Shapes) {
-    retain_fields((base, written), shapes, &|name| regression::INHERITED.contains(&name));
+fn keep_system_under_test((base, locations): (&mut Node, &mut Written), test: &Node, shapes: &Shapes) {
+    retain_fields((base, locations), shapes, &|name| regression::INHERITED.contains(&name));
 
     let has_own_delays = field(test, "network").and_then(|network| field(network, "within_region")).is_some();
     let Value::Map(entries) = &mut base.value else { return };
     if has_own_delays && let Some(index) = entries.iter().position(|entry| entry.name.eq_ignore_ascii_case("network")) {
-        let network = (&mut entries[index].node, &mut written.parts[index]);
+        let network = (&mut entries[index].node, &mut locations.parts[index]);
         retain_fields(network, &shapes.field("network"), &|name| !regression::DELAYS.contains(&name));
     }
 }
 
-/// Unknown fields always stay, so that they are reported.
-fn retain_fields((object, written): (&mut Node, &mut Written), shapes: &Shapes, keep: &dyn Fn(&str) -> bool) {
+/// Removes the fields that `keep` rejects. Unknown fields always stay, so that they are reported.
+fn retain_fields((object, locations): (&mut Node, &mut Written), shapes: &Shapes, keep: &dyn Fn(&str) -> bool) {
     let Value::Map(entries) = &mut object.value else { return };
     for index in (0..entries.len()).rev() {
         if shapes.field_name(&entries[index].name).is_some_and(|name| !keep(name)) {
             entries.remove(index);
-            written.parts.remove(index);
+            locations.parts.remove(index);
         }
     }
 }
 
-/// Replaces each `on` in `layer` that keeps settings of the base by an empty object, which merges without a change.
+/// Replaces each `on` in `layer` that preserves the base's settings with an empty object, which merges as a no-op.
 fn resolve_switches(
-    (base, written): (&mut Node, &mut Written),
+    (base, locations): (&mut Node, &mut Written),
     layer: &mut Node,
     (shapes, path): (&Shapes, &str),
     rule: SwitchRule,
@@ -323,7 +329,7 @@ fn resolve_switches(
             return;
         }
         if kept != *base {
-            *written = Written::new(&kept, &written.name.1, written.place.0);
+            *locations = Written::new(&kept, &locations.name.1, locations.place.0);
             *base = kept;
         }
         layer.value = Value::Map(Vec::new());
@@ -332,68 +338,70 @@ fn resolve_switches(
     let (Value::Map(inherited), Value::Map(entries)) = (&mut base.value, &mut layer.value) else { return };
     for entry in entries {
         let Some(name) = shapes.field_name(&entry.name) else { continue };
-        let Some(index) = inherited.iter().position(|known| known.name.eq_ignore_ascii_case(name)) else { continue };
+        let Some(index) = inherited.iter().position(|candidate| candidate.name.eq_ignore_ascii_case(name)) else {
+            continue;
+        };
         let path = if path.is_empty() { name.into() } else { format!("{path}.{name}") };
-        let base = (&mut inherited[index].node, &mut written.parts[index]);
+        let base = (&mut inherited[index].node, &mut locations.parts[index]);
         resolve_switches(base, &mut entry.node, (&shapes.field(name), &path), rule, notices);
     }
 }
 
-/// Gives the data files of the base at `path` their names from the scenario's folder.
+/// Rewrites the data file paths in the base at `path` to be relative to the scenario's directory.
 fn move_data_files(node: &mut Node, is_file: bool, path: &str) {
-    let is_of_file = |name: &str| name.rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case("file"));
-    let is_axis_of_files = node.get("path").and_then(Node::as_text).is_some_and(is_of_file);
+    let is_file_field = |name: &str| name.rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case("file"));
+    let is_file_axis = node.get("path").and_then(Node::as_text).is_some_and(is_file_field);
     match &mut node.value {
         Value::Text(file) if is_file => *file = beside(path, file),
         Value::List(list) => list.iter_mut().for_each(|node| move_data_files(node, is_file, path)),
-        // The parameter of a policy may also be called `file`.
+        // Skip policies, whose parameters may also be called `file`.
         Value::Map(entries) => {
             entries.iter_mut().filter(|entry| entry.name != "policy").for_each(|Entry { name, node, .. }| {
-                move_data_files(node, is_of_file(name) || is_axis_of_files && name == "values", path);
+                move_data_files(node, is_file_field(name) || is_file_axis && name == "values", path);
             })
         }
         _ => {}
     }
 }
 
-/// A value that the base calls measured is no longer so once it is replaced.
-fn forget_replaced_origins(base: &mut Node, written: &mut Written, layer: &Node) {
-    fn leaves(node: &Node, path: &str, all: &mut Vec<String>) {
+/// Removes the `origins` entries of values that `layer` replaces: a replaced value is no longer, say, measured.
+fn forget_replaced_origins(base: &mut Node, locations: &mut Written, layer: &Node) {
+    fn leaves(node: &Node, path: &str, out: &mut Vec<String>) {
         match &node.value {
             Value::Map(entries) => {
-                entries.iter().for_each(|entry| leaves(&entry.node, &format!("{path}.{}", entry.name), all))
+                entries.iter().for_each(|entry| leaves(&entry.node, &format!("{path}.{}", entry.name), out))
             }
-            _ => all.push(path.trim_start_matches('.').into()),
+            _ => out.push(path.trim_start_matches('.').into()),
         }
     }
     let Value::Map(entries) = &base.value else { return };
     let mut paths = Vec::new();
-    let Some(at) = entries.iter().position(|entry| entry.name == "origins") else { return };
+    let Some(index) = entries.iter().position(|entry| entry.name == "origins") else { return };
     leaves(layer, "", &mut paths);
     for path in &paths {
         forget_origins(base, path);
     }
     if let Some(origins) = base.get("origins") {
-        written.parts[at] = Written::new(origins, &written.parts[at].name.1, written.parts[at].place.0);
+        locations.parts[index] = Written::new(origins, &locations.parts[index].name.1, locations.parts[index].place.0);
     }
 }
 
-/// Fields are of different forms if no kind of object that may stand here has both.
+/// Returns whether two fields belong to different variants, that is, no object schema in `shapes` has both.
 pub(super) fn are_forms(shapes: &Shapes, left: &str, right: &str) -> bool {
     let [Some(first), Some(right)] = [left, right].map(|name| shapes.field_name(name)) else {
-        return left != right && shapes.with("maxProperties").any(|most| most == 1);
+        return left != right && shapes.with("maxProperties").any(|max| max == 1);
     };
     shapes.with("properties").all(|fields| fields.get(first).is_none() || fields.get(right).is_none())
 }
 
-/// Whether no field of one object is of another form than a field of the other.
+/// Returns whether the fields of both objects belong to the same variant.
 fn have_one_form(shapes: &Shapes, left: &[Entry], right: &[Entry]) -> bool {
-    // An object may have thousands of free names, such as keys, which are forms only where it takes a single one.
-    let is_choice = shapes.with("maxProperties").any(|most| most == 1);
+    // A map can have thousands of arbitrary names, such as keys. They count as variants only if it allows just one.
+    let is_choice = shapes.with("maxProperties").any(|max| max == 1);
     let [left, right] = [left, right].map(|entries| {
         entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()).collect::<Vec<_>>()
     });
-    !right.iter().any(|entry| left.iter().any(|known| are_forms(shapes, &entry.name, &known.name)))
+    !right.iter().any(|entry| left.iter().any(|other| are_forms(shapes, &entry.name, &other.name)))
 }
 
 /// Returns the name that all spellings of a field share.
@@ -401,71 +409,80 @@ fn canonical_name(shapes: &Shapes, name: &str) -> String {
     if shapes.is_percentiles() { percentiles::field_name(name) } else { shapes.field_name(name).unwrap_or(name).into() }
 }
 
-/// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
-fn merge((base, written): (&mut Node, &mut Written), (mut layer, mut layer_written): (Node, Written), shapes: &Shapes) {
-    // A short form, such as a list of faults, stands for an object.
+/// Merges `layer` into `base`. Objects merge field by field, unless they are different variants of a choice. Any other
+/// value replaces the base's.
+fn merge(
+    (base, locations): (&mut Node, &mut Written),
+    (mut layer, mut layer_locations): (Node, Written),
+    shapes: &Shapes,
+) {
+    // Expand short forms, such as a list of faults, into the objects that they abbreviate.
     let has_regions =
         shapes.is("RegionalCopies") && base.get("per_region").is_some() != layer.get("per_region").is_some();
     if has_regions {
         short_forms::expand(shapes, &mut layer);
-        layer_written = Written::new(&layer, &layer_written.name.1, layer_written.place.0);
+        layer_locations = Written::new(&layer, &layer_locations.name.1, layer_locations.place.0);
     }
     let lists_faults = |chaos: &Node| shapes.is("Chaos") && chaos.get("faults").is_some();
     let has_own_list = lists_faults(&layer);
     let is_short = has_regions || lists_faults(base) && !has_own_list;
     if is_short || matches!((&base.value, &layer.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
         short_forms::expand(shapes, base);
-        *written = Written::new(base, &written.name.1, written.place.0);
+        *locations = Written::new(base, &locations.name.1, locations.place.0);
     }
     match (&mut base.value, layer.value) {
-        (Value::Map(known), Value::Map(entries)) if have_one_form(shapes, known, &entries) => {
-            // What the object as a whole lacks is reported in the scenario's own file.
-            written.name = layer_written.name;
-            written.place = layer_written.place;
-            // Two spellings of one field must both stay, to be reported.
+        (Value::Map(base_entries), Value::Map(entries)) if have_one_form(shapes, base_entries, &entries) => {
+            // Errors about the object as a whole, such as a missing field, point to the extending file.
+            locations.name = layer_locations.name;
+            locations.place = layer_locations.place;
+            // If a file has two spellings of one field, keep both so that the duplicate is reported.
             let name_of = |entry: &Entry| canonical_name(shapes, &entry.name);
-            let mut open = BTreeMap::<String, Vec<usize>>::new();
-            for (at, entry) in known.iter().enumerate().rev() {
-                open.entry(name_of(entry)).or_default().push(at);
+            let mut unmatched = BTreeMap::<String, Vec<usize>>::new();
+            for (position, entry) in base_entries.iter().enumerate().rev() {
+                unmatched.entry(name_of(entry)).or_default().push(position);
             }
-            for (entry, part) in entries.into_iter().zip(layer_written.parts) {
+            for (entry, entry_locations) in entries.into_iter().zip(layer_locations.parts) {
                 let name = name_of(&entry);
-                let candidates = open.entry(name.clone()).or_default();
+                let candidates = unmatched.entry(name.clone()).or_default();
                 // A base may remove a percentile under one spelling and set it under another.
-                let same_spelling = candidates.iter().position(|&at| known[at].name == entry.name);
+                let same_spelling = candidates.iter().position(|&position| base_entries[position].name == entry.name);
                 let target = match same_spelling {
                     Some(index) => Some(candidates.remove(index)),
                     None => candidates.pop(),
                 };
                 match target {
-                    Some(at) => {
+                    Some(position) => {
                         let inner = shapes.field(&name);
-                        known[at].name = entry.name;
-                        merge((&mut known[at].node, &mut written.parts[at]), (entry.node, part), &inner);
+                        base_entries[position].name = entry.name;
+                        merge(
+                            (&mut base_entries[position].node, &mut locations.parts[position]),
+                            (entry.node, entry_locations),
+                            &inner,
+                        );
                     }
                     None => {
-                        known.push(entry);
-                        written.parts.push(part);
+                        base_entries.push(entry);
+                        locations.parts.push(entry_locations);
                     }
                 }
             }
-            // The file's list also switches off the classes that its base describes.
-            if has_own_list && short_forms::unlisted_class(known).is_some() {
-                expand_faults(known, written);
+            // The extending file's list also disables unlisted fault classes that the base configures.
+            if has_own_list && short_forms::unlisted_class(base_entries).is_some() {
+                expand_faults(base_entries, locations);
             }
         }
-        (_, value) => (base.value, *written) = (value, layer_written),
+        (_, value) => (base.value, *locations) = (value, layer_locations),
     }
 }
 
-/// Expands the list of faults in a merged `chaos`. The fields that stay keep the files that they came from.
-fn expand_faults(chaos: &mut Vec<Entry>, written: &mut Written) {
-    let mut before: Vec<_> = chaos.clone().into_iter().zip(written.parts.drain(..)).collect();
+/// Expands the `faults` list in a merged `chaos`. Unchanged fields keep their original locations.
+fn expand_faults(chaos: &mut Vec<Entry>, locations: &mut Written) {
+    let mut before: Vec<_> = chaos.clone().into_iter().zip(locations.parts.drain(..)).collect();
     short_forms::expand_faults(chaos);
     for entry in chaos {
         let kept = before.iter().position(|(old, _)| old.name == entry.name && old.node == entry.node);
-        let new = || Written::new(&entry.node, &entry.origin, written.place.0);
-        written.parts.push(kept.map_or_else(new, |at| before.remove(at).1));
+        let new = || Written::new(&entry.node, &entry.origin, locations.place.0);
+        locations.parts.push(kept.map_or_else(new, |index| before.remove(index).1));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Writes a scenario as the changes to a base, which `extends` merges into that scenario again.
+//! Computes the difference between a scenario and a base, such that `extends` reconstructs the scenario from it.
 
 use serde_json::{Map, Value as Json};
 
@@ -6,21 +6,21 @@ use super::extends::are_forms;
 use super::shapes::Shapes;
 use super::shared_schema;
 
-/// The fields that a file needs to turn the inherited fields `base` into `wanted`. Both are in the spelling of the schema.
-pub(crate) fn changes(base: &Json, wanted: &Json) -> Map<String, Json> {
+/// Returns the fields that a file must set to turn the inherited `base` into `target`. Both must be normalized.
+pub(crate) fn changes(base: &Json, target: &Json) -> Map<String, Json> {
     let base = base.as_object().cloned().unwrap_or_default();
     let schema = shared_schema();
-    of_fields(&base, wanted.as_object().unwrap_or(&Map::new()), &Shapes::new(&schema, [&*schema]))
+    of_fields(&base, target.as_object().unwrap_or(&Map::new()), &Shapes::new(&schema, [&*schema]))
 }
 
-fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>, shapes: &Shapes) -> Map<String, Json> {
-    // Another form of a choice replaces that of the base.
-    if wanted.keys().any(|name| base.keys().any(|other| are_forms(shapes, name, other))) {
-        return wanted.clone();
+fn of_fields(base: &Map<String, Json>, target: &Map<String, Json>, shapes: &Shapes) -> Map<String, Json> {
+    // A different variant of a choice replaces the base's variant entirely.
+    if target.keys().any(|name| base.keys().any(|other| are_forms(shapes, name, other))) {
+        return target.clone();
     }
-    let is_removed = |(name, value): &(&String, &Json)| !value.is_null() && wanted.get(*name).is_none_or(Json::is_null);
+    let is_removed = |(name, value): &(&String, &Json)| !value.is_null() && target.get(*name).is_none_or(Json::is_null);
     let removed = base.iter().filter(is_removed).map(|(name, _)| (name.clone(), Json::Null));
-    let changed = wanted.iter().filter(|(_, value)| !value.is_null()).filter_map(|(name, value)| {
+    let changed = target.iter().filter(|(_, value)| !value.is_null()).filter_map(|(name, value)| {
         let change = match (base.get(name), value) {
             (Some(old), _) if old == value => return None,
             (Some(Json::Object(old)), Json::Object(new)) => {
@@ -54,8 +54,8 @@ mod tests {
     #[test]
     fn another_form_needs_no_null() {
         let delay = |form: Json| json!({ "network": { "within_region": form } });
-        let (base, wanted) =
+        let (base, target) =
             (delay(json!({ "exponential": { "mean": "1ms" } })), delay(json!({ "by_leg": { "other": "1ms" } })));
-        assert_eq!(Json::from(changes(&base, &wanted)), wanted);
+        assert_eq!(Json::from(changes(&base, &target)), target);
     }
 }

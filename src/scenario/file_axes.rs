@@ -1,4 +1,4 @@
-//! The axes that a scenario's file has written, which overrides may have narrowed or joined by others.
+//! Remembers the axes defined in the scenario file, before overrides narrow them or add others.
 
 use serde_json::Value as Json;
 
@@ -10,16 +10,16 @@ use super::spec::{Axis, Sweep};
 use super::spelling;
 use super::sweep::points_of;
 
-/// `None` if no override has touched them.
+/// The file's original axes, or `None` if no override changes the sweep.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FileAxes(Option<Vec<Axis>>);
 
 impl FileAxes {
-    /// `tree` does not have the overrides yet.
+    /// Records the axes of `tree`, to which `overrides` must not have been applied yet.
     pub fn new(tree: &Node, overrides: &[(String, String)], schema: &Json) -> FileAxes {
-        let is_of_the_sweep =
+        let is_sweep_path =
             |path: &str| path.split('.').next().is_some_and(|first| first.eq_ignore_ascii_case("sweep"));
-        FileAxes(overrides.iter().any(|(path, _)| is_of_the_sweep(path)).then(|| {
+        FileAxes(overrides.iter().any(|(path, _)| is_sweep_path(path)).then(|| {
             let mut tree = tree.clone();
             spelling::respell_axes(&mut tree, schema);
             let sweep = tree.get("sweep").and_then(|sweep| Sweep::decode(sweep, &mut Errors::default()));
@@ -27,21 +27,23 @@ impl FileAxes {
         }))
     }
 
-    /// Whether the file has this axis, perhaps with other values.
+    /// Returns whether the file defines this axis, possibly with different values.
     pub fn has(&self, axis: &Axis) -> bool {
-        self.0.as_ref().is_none_or(|all| all.iter().any(|known| known.name == axis.name && known.path == axis.path))
+        self.0
+            .as_ref()
+            .is_none_or(|axes| axes.iter().any(|original| original.name == axis.name && original.path == axis.path))
     }
 
-    /// The points that these axes lack although the file's axes of their names have them, as in `r=1`.
+    /// Returns the points of the file's axes that the same-named axes in `axes` lack, formatted like `r=1`.
     pub fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
-        self.0.iter().flatten().filter_map(|written| points_dropped_from(axes, written)).flatten().collect()
+        self.0.iter().flatten().filter_map(|original| points_dropped_from(axes, original)).flatten().collect()
     }
 }
 
-fn points_dropped_from(axes: &[Axis], written: &Axis) -> Option<Vec<String>> {
-    let kept = points_of(axes.iter().find(|axis| axis.name == written.name)?);
-    let labels = points_of(written).into_iter().map(|point| point.label());
-    let gone =
+fn points_dropped_from(axes: &[Axis], original: &Axis) -> Option<Vec<String>> {
+    let kept = points_of(axes.iter().find(|axis| axis.name == original.name)?);
+    let labels = points_of(original).into_iter().map(|point| point.label());
+    let dropped =
         labels.filter(|label| !kept.iter().any(|value| value.label() == *label || same_label(&value.label(), label)));
-    Some(gone.map(|label| format!("{}={label}", written.name)).collect::<Vec<_>>())
+    Some(dropped.map(|label| format!("{}={label}", original.name)).collect::<Vec<_>>())
 }

@@ -2,14 +2,14 @@
 
 use super::json::Node;
 
-/// Whether a tree is the summary or the manifest of results.
+/// Returns whether `tree` is a results summary or manifest.
 pub(super) fn is_result_file(tree: &Node) -> bool {
     let has = |field: &str| tree.get(field).is_some();
     has("format") && (has("scenario") || has("scenario_hash")) && !has("version")
 }
 
-/// Whether a file is a JSON object with any field of a scenario. It need not be valid, since a base may be incomplete.
-/// If the file has a syntax error, its first field decides.
+/// Returns whether a file is a JSON object with at least one scenario field. It need not be valid, since a base may be
+/// incomplete. If the file has a syntax error, only its first field is considered.
 #[cfg(feature = "cli")]
 pub(crate) fn looks_like_scenario(path: &std::path::Path) -> bool {
     use super::errors::Errors;
@@ -32,7 +32,7 @@ pub(crate) fn looks_like_scenario(path: &std::path::Path) -> bool {
     names.iter().any(|name| fields.get(name.to_ascii_lowercase()).is_some())
 }
 
-/// The name of the first field, if the text begins like a JSON object. The rest of the text is not read.
+/// Returns the name of the first field if the text starts like a JSON object, without scanning the rest.
 #[cfg(feature = "cli")]
 fn first_field(text: &str) -> Option<String> {
     use jsonc_parser::Scanner;

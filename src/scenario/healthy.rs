@@ -7,7 +7,7 @@ fn is_lossy(link: &&Link) -> bool {
 }
 
 impl Spec {
-    /// The scenario without its faults.
+    /// Returns the scenario with all faults removed.
     pub(crate) fn healthy(&self) -> Spec {
         let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());
@@ -20,12 +20,12 @@ impl Spec {
         healthy
     }
 
-    /// A value for comparing the faults that two scenarios have outside their scripts.
+    /// Returns an opaque value for comparing the random (unscripted) faults of two scenarios.
     pub(crate) fn faults_by_chance(&self) -> impl PartialEq + use<> {
         let network = &self.network;
         let links = network.links.iter().filter(is_lossy);
         let links = links.map(|link| Link { delay: None, bandwidth: None, fifo: None, ..link.clone() });
-        let by_chance = (self.chaos.clone(), self.failures.clone(), network.loss, network.duplicate);
-        (Vec::from_iter(links), by_chance)
+        let random_faults = (self.chaos.clone(), self.failures.clone(), network.loss, network.duplicate);
+        (Vec::from_iter(links), random_faults)
     }
 }

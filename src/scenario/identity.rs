@@ -1,7 +1,7 @@
-//! Hashes the inputs of runs: the scenario, its overrides and the data files that it names.
+//! Hashes the inputs of a run: the scenario, its overrides and its data files.
 //!
-//! A scenario is hashed as compact JSON, so whitespace and comments do not count. Neither does `show`, which changes no
-//! run. Data files ignore only line endings, so that checkouts on Windows and Linux have the same hash.
+//! A scenario is hashed as compact JSON, so whitespace and comments are ignored. So is `show`, which does not affect
+//! runs. For data files only line endings are ignored, so that checkouts on Windows and Linux have the same hash.
 
 use jsonc_parser::ast::Value;
 use jsonc_parser::parse_to_ast;
@@ -11,21 +11,21 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 use super::json::{self, Entry, Node};
 use super::text::crlf_to_lf;
 
-/// The hash of a data file's text.
+/// Hashes the text of a data file.
 pub(crate) fn of_data(text: &str) -> u128 {
     xxh3_128(crlf_to_lf(text).as_bytes())
 }
 
-/// The overrides of a scenario in the form in which they are hashed.
+/// The overrides of a scenario, serialized for hashing.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Overrides {
     /// Each path with its value as compact JSON.
     compact: Vec<u8>,
     /// Each path with its value as it was typed, which versions before 0.14 hashed.
     verbatim: Vec<u8>,
-    /// Whether one of them replaces all expectations, as `--require` does.
+    /// Whether an override replaces all expectations, as `--require` does.
     pub replaces_expectations: bool,
-    /// The paths and values that the user gave, without those that `check` draws.
+    /// The user-supplied paths and values, excluding those that `check` generates.
     pub given: Vec<(String, String)>,
 }
 
@@ -44,13 +44,13 @@ impl Overrides {
         push_text(&mut self.verbatim, text);
     }
 
-    /// The hash of a scenario with these overrides.
+    /// Hashes `scenario` together with these overrides.
     pub fn hash(&self, scenario: &CompactText) -> u128 {
         hash_both(&scenario.0, &self.compact)
     }
 
-    /// The hashes that versions before 0.14 may have stored for this text. They hashed whitespace and comments, and
-    /// version 0.1.0 also hashed line endings.
+    /// Returns the hashes that releases before 0.14 may have stored for this text. They included whitespace and
+    /// comments, and 0.1.0 also included line endings.
     pub fn earlier_hashes(&self, text: &str) -> [u128; 3] {
         let unix = crlf_to_lf(text);
         [&without_show(&unix), text, &unix.replace('\n', "\r\n")].map(|text| hash_both(text, &self.verbatim))
@@ -111,24 +111,24 @@ fn hash_both(text: &str, overrides: &[u8]) -> u128 {
     hasher.digest128()
 }
 
-/// Appends a text with its length, so that adjacent texts cannot run together.
+/// Appends a length-prefixed string, so that the boundary between adjacent strings is unambiguous.
 fn push_text(bytes: &mut Vec<u8>, text: &str) {
     bytes.extend((text.len() as u64).to_le_bytes());
     bytes.extend(text.as_bytes());
 }
 
-/// The text without the field `show`, its comma and the space before it.
+/// Removes the `show` field from `text`, along with its comma and the preceding whitespace.
 fn without_show(text: &str) -> String {
     let body = text.trim_start_matches('\u{feff}');
     let parsed = body.contains("\"show\"").then(|| parse_to_ast(body, &Default::default(), &Default::default()).ok());
     let Some(Value::Object(object)) = parsed.flatten().and_then(|parsed| parsed.value) else { return text.into() };
     let fields = &object.properties;
-    let cut = match fields.iter().position(|field| field.name.as_str() == "show") {
-        Some(at @ 1..) => fields[at - 1].range.end..fields[at].range.end,
+    let removed = match fields.iter().position(|field| field.name.as_str() == "show") {
+        Some(index @ 1..) => fields[index - 1].range.end..fields[index].range.end,
         Some(0) if fields.len() > 1 => fields[0].range.start..fields[1].range.start,
         _ => 0..0,
     };
-    [&text[..text.len() - body.len() + cut.start], &body[cut.end..]].concat()
+    [&text[..text.len() - body.len() + removed.start], &body[removed.end..]].concat()
 }
 
 #[cfg(test)]

@@ -15,37 +15,37 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use super::errors::Errors;
 use super::text::{escape_control_chars, lone_cr_to_lf};
 
-/// The longest text that is read, in bytes.
+/// The maximum input size in bytes.
 pub const MAX_BYTES: usize = 64 << 20;
-/// The deepest nesting that is read.
+/// The maximum nesting depth.
 pub const MAX_DEPTH: usize = 128;
-/// The most values that are read; each takes some hundred bytes.
+/// The maximum number of values. Each takes a few hundred bytes of memory.
 const MAX_VALUES: usize = 1 << 22;
 
 /// The source location of a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// In the file: line and column from 1, and its bytes.
+    /// A range in the scenario file.
     File {
-        /// Line, from 1.
+        /// The one-based line number.
         line: u32,
-        /// Column in characters, from 1.
+        /// The one-based column, in characters.
         column: u32,
-        /// First byte.
+        /// The start byte offset.
         start: u32,
-        /// The byte after the last.
+        /// The end byte offset (exclusive).
         end: u32,
     },
-    /// In a point of a sweep: `axis "w", point "three"`.
+    /// A sweep point, displayed as `axis "w", point "three"`.
     Point {
-        /// The axis by name.
+        /// The name of the axis.
         axis: Arc<str>,
-        /// The point by its value or label.
+        /// The value or label of the point.
         point: Arc<str>,
     },
-    /// On the command line: `--set path`.
+    /// A command-line override, displayed as `--set path`.
     Command(Arc<str>),
-    /// Nowhere: a default, or the file as a whole.
+    /// No specific location: a default value, or the file as a whole.
     Nowhere,
 }
 
@@ -69,20 +69,20 @@ pub struct Node {
     pub origin: Origin,
 }
 
-/// A JSON value. Numbers stay text, so that none is rounded before it is understood.
+/// A JSON value. Numbers are kept as text, so that they are not rounded before decoding.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// `null`: as if left out.
+    /// `null`, which is equivalent to omitting the value.
     Null,
     /// `true` or `false`.
     Bool(bool),
-    /// A number as it was written.
+    /// A number, as written in the source.
     Number(String),
-    /// A text.
+    /// A string.
     Text(String),
-    /// A list.
+    /// An array.
     List(Vec<Node>),
-    /// An object, its fields in the order of the file.
+    /// An object, with its fields in file order.
     Map(Vec<Entry>),
 }
 
@@ -93,7 +93,7 @@ pub struct Entry {
     pub name: String,
     /// The source location of the name.
     pub origin: Origin,
-    /// Its value.
+    /// The field's value.
     pub node: Node,
 }
 
@@ -110,24 +110,24 @@ impl PartialEq for Entry {
 }
 
 impl Origin {
-    /// Whether it may be the command line, where no quotes tell a text from a number.
+    /// Returns whether the value may come from the command line, where no quotes distinguish strings from numbers.
     pub(super) fn is_typed(&self) -> bool {
         matches!(self, Origin::Command(_) | Origin::Point { .. })
     }
 }
 
 impl Node {
-    /// A value with the given source location.
+    /// Creates a node with the given source location.
     pub fn new(value: Value, origin: Origin) -> Node {
         Node { value, origin }
     }
 
-    /// An object without fields.
+    /// Creates an empty object.
     pub fn empty_map(origin: Origin) -> Node {
         Node::new(Value::Map(Vec::new()), origin)
     }
 
-    /// The field of an object.
+    /// Returns the field `name`, if this is an object that has it.
     pub fn get(&self, name: &str) -> Option<&Node> {
         match &self.value {
             Value::Map(entries) => entries.iter().find(|entry| entry.name == name).map(|entry| &entry.node),
@@ -140,12 +140,12 @@ impl Node {
         entries.iter_mut().find(|entry| entry.name == name).map(|entry| &mut entry.node)
     }
 
-    /// The field of an object, unless it is `null`.
+    /// Like [`Node::get`], but treats `null` as absent.
     pub(super) fn given(&self, name: &str) -> Option<&Node> {
         self.get(name).filter(|node| node.value != Value::Null)
     }
 
-    /// Gives an object a field, unless it has one of that name that is not `null`.
+    /// Sets the field `name` of an object, unless it already has a non-null value.
     pub(super) fn set_if_absent(&mut self, name: &str, node: Node) {
         let Value::Map(entries) = &mut self.value else { return };
         match entries.iter_mut().find(|entry| entry.name == name) {
@@ -155,14 +155,14 @@ impl Node {
         }
     }
 
-    /// An object with this value as its only field, at the value's source location.
+    /// Wraps this value in an object as its only field, with the same source location.
     pub(super) fn under(self, name: &str) -> Node {
         let mut object = Node::empty_map(self.origin.clone());
         object.set_if_absent(name, self);
         object
     }
 
-    /// The text, if it is one.
+    /// Returns the string, if this is a string.
     pub fn as_text(&self) -> Option<&str> {
         match &self.value {
             Value::Text(text) => Some(text),
@@ -170,7 +170,7 @@ impl Node {
         }
     }
 
-    /// The number of values in this subtree, including its root.
+    /// Returns the number of values in this subtree, including its root.
     pub(super) fn value_count(&self) -> u64 {
         1 + match &self.value {
             Value::List(list) => list.iter().map(Node::value_count).sum(),
@@ -179,7 +179,7 @@ impl Node {
         }
     }
 
-    /// The value as it could be written in a file, shortened for a message.
+    /// Formats the value briefly for an error message.
     pub fn brief(&self) -> String {
         const LENGTH: usize = 60;
         let text = match &self.value {
@@ -190,7 +190,7 @@ impl Node {
             _ => self.to_json().to_string(),
         };
         match text.char_indices().nth(LENGTH) {
-            Some((at, _)) => format!("{}…", &text[..at]),
+            Some((end, _)) => format!("{}…", &text[..end]),
             None => text,
         }
     }
@@ -210,7 +210,7 @@ impl Node {
         }
     }
 
-    /// Returns the value with `origin` as the origin of all its nodes.
+    /// Returns the value with the source location of all its nodes set to `origin`.
     pub fn moved_to(mut self, origin: &Origin) -> Node {
         self.move_to(origin);
         self
@@ -228,7 +228,7 @@ impl Node {
         }
     }
 
-    /// A tree from a value that was not in a file: a default, or a `--set`.
+    /// Converts a `serde_json` value that does not come from a file, such as a default or a `--set` value.
     pub fn from_json(json: &serde_json::Value, origin: &Origin) -> Node {
         use serde_json::Value as Json;
         let value = match json {
@@ -251,13 +251,13 @@ impl Node {
     }
 }
 
-/// The source location of the value at a path, or of its nearest existing ancestor. Errors about the path are reported
-/// there.
+/// Returns the source location of the value at `path`, or of its nearest existing ancestor. Errors about the path are
+/// reported there.
 pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
     let mut node = tree;
     let mut origin = &tree.origin;
-    for step in path.split('.').filter(|step| !step.is_empty()) {
-        match child(node, step) {
+    for segment in path.split('.').filter(|segment| !segment.is_empty()) {
+        match child(node, segment) {
             Some(next) => node = next,
             None => break,
         }
@@ -266,24 +266,25 @@ pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
     origin
 }
 
-/// The value that one step of a path leads to.
-pub(super) fn child<'a>(node: &'a Node, step: &str) -> Option<&'a Node> {
+/// Returns the child selected by one path segment.
+pub(super) fn child<'a>(node: &'a Node, segment: &str) -> Option<&'a Node> {
     match &node.value {
-        Value::Map(entries) if step == "*" && entries.len() == 1 => Some(&entries[0].node),
-        Value::Map(entries) => entries.iter().find(|entry| entry.name == step).map(|entry| &entry.node),
-        Value::List(list) => list.get(member(list, step)?),
+        Value::Map(entries) if segment == "*" && entries.len() == 1 => Some(&entries[0].node),
+        Value::Map(entries) => entries.iter().find(|entry| entry.name == segment).map(|entry| &entry.node),
+        Value::List(list) => list.get(member(list, segment)?),
         _ => None,
     }
 }
 
-/// The member of a list by its name, or by its number from 0.
-pub(super) fn member(list: &[Node], step: &str) -> Option<usize> {
-    let named = |node: &Node| node.as_text() == Some(step) || node.get("name").and_then(Node::as_text) == Some(step);
-    let number = || step.parse().ok().filter(|number| *number < list.len());
-    list.iter().position(named).or_else(number)
+/// Finds a list item by name or by zero-based index, and returns its index.
+pub(super) fn member(list: &[Node], segment: &str) -> Option<usize> {
+    let has_name =
+        |node: &Node| node.as_text() == Some(segment) || node.get("name").and_then(Node::as_text) == Some(segment);
+    let index = || segment.parse().ok().filter(|index| *index < list.len());
+    list.iter().position(has_name).or_else(index)
 }
 
-/// Reads a text into a tree; what is wrong goes to `errors`, and then there is no tree.
+/// Parses `text` into a tree. On failure, records the error in `errors` and returns `None`.
 ///
 /// `comments` allows comments and trailing commas (`.jsonc`).
 pub fn parse(text: &str, comments: bool, errors: &mut Errors) -> Option<Node> {
@@ -332,11 +333,11 @@ fn has_too_many_values(text: &str) -> bool {
     text.len() > MAX_VALUES && text.bytes().filter(|byte| matches!(byte, b',' | b'[' | b'{')).nth(MAX_VALUES).is_some()
 }
 
-/// Names the format of a text that does not even begin as JSON.
+/// Returns an error message that names the format, if the text starts like something other than JSON.
 fn other_format(text: &str) -> Option<String> {
     let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(['#', '/', '*']))?;
     let is_key = |key: &str| !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || "_.-$".contains(c));
-    let is_followed_by = |sign: char| first.split_once(sign).is_some_and(|(key, _)| is_key(key.trim_end()));
+    let is_followed_by = |separator: char| first.split_once(separator).is_some_and(|(key, _)| is_key(key.trim_end()));
     let is_section = first.starts_with('[') && is_key(first.trim_matches(['[', ']'])) && text.contains('=');
     let format = match first {
         _ if first.starts_with("```") => return Some("not JSON: remove the lines with ``` around the scenario".into()),
@@ -379,7 +380,7 @@ fn complaint(kind: &ParseErrorKind, body: &str, start: usize) -> String {
     }
 }
 
-/// Whether nothing but comments and blanks is there.
+/// Returns whether the text contains only comments and whitespace.
 fn only_comments(text: &str) -> bool {
     let options = ParseOptions::default();
     matches!(parse_to_ast(text, &CollectOptions::default(), &options), Ok(result) if result.value.is_none())
@@ -395,18 +396,18 @@ struct LineIndex {
 impl LineIndex {
     fn new(text: &str, shift: usize) -> LineIndex {
         let mut line_starts = vec![0];
-        line_starts.extend(text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(at, _)| at + 1));
+        line_starts.extend(text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(offset, _)| offset + 1));
         LineIndex { line_starts, text: text.into(), shift }
     }
 
     fn origin(&self, range: Range) -> Origin {
         let start = (range.start + self.shift).min(self.text.len());
         let end = (range.end + self.shift).clamp(start, self.text.len());
-        let line = self.line_starts.partition_point(|at| *at <= start) - 1;
+        let line = self.line_starts.partition_point(|offset| *offset <= start) - 1;
         // Columns count characters, except in very long lines, where bytes are counted for speed.
-        let before = self.line_starts[line]..start;
-        let short = self.text.get(before.clone()).filter(|text| text.len() <= 4096);
-        let column = short.map_or(before.len(), |text| text.chars().count());
+        let line_prefix = self.line_starts[line]..start;
+        let short = self.text.get(line_prefix.clone()).filter(|text| text.len() <= 4096);
+        let column = short.map_or(line_prefix.len(), |text| text.chars().count());
         Origin::File { line: line as u32 + 1, column: column as u32 + 1, start: start as u32, end: end as u32 }
     }
 }

@@ -1,4 +1,4 @@
-//! Formats a scenario as the text of a file: values that fit are kept on one line, and each step has its own line.
+//! Pretty-prints scenarios as JSON: values that fit stay on one line, and each script step starts a new line.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::decode::Decode;
 use super::spec::Spec;
 
-/// Columns of a line.
+/// The maximum line width.
 const WIDTH: usize = 120;
 
 /// Formats the scenario as a file without default values. Parsing that text gives the same scenario.
@@ -21,16 +21,16 @@ impl fmt::Display for Spec {
 pub(crate) fn text(tree: &Json) -> String {
     let mut text = String::from("{\n");
     let fields = tree.as_object().expect("a scenario is an object");
-    for (number, (name, value)) in fields.iter().enumerate() {
+    for (index, (name, value)) in fields.iter().enumerate() {
         let name = format!("  {}: ", Json::from(name.as_str()));
         text.push_str(&name);
         write(&mut text, value, 2, name.chars().count() + 1);
-        text.push_str(if number + 1 < fields.len() { ",\n" } else { "\n" });
+        text.push_str(if index + 1 < fields.len() { ",\n" } else { "\n" });
     }
     text + "}\n"
 }
 
-/// A value on one line.
+/// Formats a value on a single line.
 pub(super) fn inline(value: &Json) -> String {
     match value {
         Json::Array(list) => format!("[{}]", list.iter().map(inline).collect::<Vec<_>>().join(", ")),
@@ -43,19 +43,19 @@ pub(super) fn inline(value: &Json) -> String {
     }
 }
 
-/// Writes a value that begins at this column, and whose further lines begin at `indent` or beyond.
+/// Writes a value that starts at `column`. Continuation lines are indented by at least `indent`.
 fn write(text: &mut String, value: &Json, indent: usize, column: usize) {
     let one_line = inline(value);
-    let objects = |list: &[Json]| !list.is_empty() && list.iter().all(Json::is_object);
+    let are_objects = |list: &[Json]| !list.is_empty() && list.iter().all(Json::is_object);
     let fits = column + one_line.chars().count() < WIDTH;
-    let inner = " ".repeat(indent + 2);
+    let item_indent = " ".repeat(indent + 2);
     match value {
-        Json::Array(list) if objects(list) && (list.len() > 1 || !fits) => {
+        Json::Array(list) if are_objects(list) && (list.len() > 1 || !fits) => {
             text.push_str("[\n");
-            for (number, item) in list.iter().enumerate() {
-                text.push_str(&inner);
+            for (index, item) in list.iter().enumerate() {
+                text.push_str(&item_indent);
                 write(text, item, indent + 2, indent + 2);
-                text.push_str(if number + 1 < list.len() { ",\n" } else { "\n" });
+                text.push_str(if index + 1 < list.len() { ",\n" } else { "\n" });
             }
             text.push_str(&format!("{}]", " ".repeat(indent)));
         }
@@ -73,25 +73,25 @@ fn write(text: &mut String, value: &Json, indent: usize, column: usize) {
     }
 }
 
-/// As many items on a line as fit.
+/// Writes `items` between `open` and `close`, with as many per line as fit.
 fn fill(text: &mut String, open: &str, items: &[(String, &Json)], close: &str, indent: usize, column: usize) {
     text.push_str(open);
-    let mut at = column + open.len();
-    for (number, (name, value)) in items.iter().enumerate() {
+    let mut cursor = column + open.len();
+    for (index, (name, value)) in items.iter().enumerate() {
         let width = name.chars().count() + inline(value).chars().count() + 2;
-        if number > 0 {
+        if index > 0 {
             text.push(',');
-            if at + 1 + width > WIDTH {
+            if cursor + 1 + width > WIDTH {
                 text.push_str(&format!("\n{}", " ".repeat(indent + 2)));
-                at = indent + 2;
+                cursor = indent + 2;
             } else {
                 text.push(' ');
-                at += 1;
+                cursor += 1;
             }
         }
         text.push_str(name);
-        write(text, value, indent + 2, at + name.chars().count());
-        at += width;
+        write(text, value, indent + 2, cursor + name.chars().count());
+        cursor += width;
     }
     text.push_str(close);
 }

@@ -1,4 +1,4 @@
-//! The quorums that a scenario's operations wait for, and whether every read quorum intersects every write quorum.
+//! Computes the quorums that a scenario's operations wait for, and whether read and write quorums intersect.
 
 pub(crate) mod overlap;
 
@@ -17,16 +17,16 @@ use crate::workload::config::Failover;
 pub struct QuorumOverride {
     /// N: how many nodes of the preference list an operation uses.
     pub n: Option<u32>,
-    /// R, or the level in its place.
+    /// R, as a count or a consistency level.
     pub r: (Option<u32>, Option<Level>),
-    /// W, or the level in its place.
+    /// W, as a count or a consistency level.
     pub w: (Option<u32>, Option<Level>),
-    /// Whether stand-ins take part.
+    /// Whether the quorum is strict or sloppy.
     pub quorum: Option<Quorum>,
 }
 
 impl QuorumOverride {
-    /// The overrides of a client group.
+    /// Returns the overrides of a client group.
     pub fn of_group(group: &ClientGroup) -> QuorumOverride {
         QuorumOverride {
             n: group.n,
@@ -36,28 +36,29 @@ impl QuorumOverride {
         }
     }
 
-    /// Each pair of R and W that the requests of a group may have: one, unless it lists `levels`.
+    /// Returns every combination of R and W that a group's requests may use. There is only one unless it lists
+    /// `levels`.
     pub fn all_of_group(group: &ClientGroup) -> Vec<QuorumOverride> {
         let [reads, writes] = QuorumOverride::listed(group);
         reads.iter().flat_map(|read| writes.iter().map(|write| QuorumOverride { w: write.w, ..*read })).collect()
     }
 
-    /// The group's overrides for each read level that it lists, and for each write level. Without a list, the group's
-    /// own R or W is used.
+    /// Returns the group's overrides for each listed read level and for each listed write level. Without a list, the
+    /// group's own R or W is used.
     pub fn listed(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
         let overrides = QuorumOverride::of_group(group);
         let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![overrides], vec![overrides]] };
         [
-            r.as_ref().map_or(vec![overrides], |all| {
-                all.iter().map(|level| QuorumOverride { r: (level.0, level.1), ..overrides }).collect()
+            r.as_ref().map_or(vec![overrides], |levels| {
+                levels.iter().map(|level| QuorumOverride { r: (level.0, level.1), ..overrides }).collect()
             }),
-            w.as_ref().map_or(vec![overrides], |all| {
-                all.iter().map(|level| QuorumOverride { w: (level.0, level.1), ..overrides }).collect()
+            w.as_ref().map_or(vec![overrides], |levels| {
+                levels.iter().map(|level| QuorumOverride { w: (level.0, level.1), ..overrides }).collect()
             }),
         ]
     }
 
-    /// The overrides of a scripted operation.
+    /// Returns the overrides of a scripted operation.
     pub fn of_operation(op: &Operation<'_>) -> QuorumOverride {
         QuorumOverride { n: *op.n, r: (*op.r, op.read_level), w: (*op.w, op.write_level), quorum: *op.quorum }
     }
@@ -75,7 +76,7 @@ pub struct Answers {
 /// The replication factors of a scenario.
 pub struct Replicas<'a> {
     replication: &'a Replication,
-    /// By the number of the region; empty if regions have none of their own.
+    /// The replicas in each region, by region index. Empty if replication is not configured per region.
     pub per_region: Vec<u32>,
     regions: u32,
     /// Whether a step changes the replication factor, and with it the counts that levels require.
@@ -83,7 +84,7 @@ pub struct Replicas<'a> {
 }
 
 impl<'a> Replicas<'a> {
-    /// The replication that a scenario starts with.
+    /// Returns the scenario's initial replication factors.
     pub fn of(spec: &'a Spec, name_table: &NameTable) -> Replicas<'a> {
         let replication = &spec.cluster.replication;
         let regions = &name_table.regions;
@@ -91,29 +92,29 @@ impl<'a> Replicas<'a> {
         Replicas { replication, per_region, regions: regions.len() as u32, change: name_table.replicates }
     }
 
-    /// The replicas that operations use if they override N with `n`.
+    /// Returns the replica counts for operations that override N with `n`.
     pub fn copies(&self, n: Option<u32>) -> ReplicaCounts<'_> {
         ReplicaCounts { n: n.unwrap_or(self.replication.n), per_region: &self.per_region }
     }
 
-    /// The responses that reads and writes wait for. An R or W inherited from the cluster is capped at an overridden
-    /// `n`.
+    /// Returns the responses that reads and writes wait for. An R or W inherited from the cluster is capped at an
+    /// overridden `n`.
     pub fn answers(&self, overrides: QuorumOverride) -> [Answers; 2] {
         let Replication { r, w, read_level, write_level, .. } = *self.replication;
         let copies = self.copies(overrides.n);
-        [(overrides.r, r, read_level), (overrides.w, w, write_level)].map(|(overridden, usual, usual_level)| {
-            match (overridden, usual_level) {
+        [(overrides.r, r, read_level), (overrides.w, w, write_level)].map(
+            |(overridden, default_count, default_level)| match (overridden, default_level) {
                 ((Some(count), None), _) => Answers { count, level: None },
                 ((_, Some(level)), _) | (_, Some(level)) => Answers {
                     count: level.min_responses(copies),
                     level: Some(level).filter(|level| self.change || !self.is_count(level)),
                 },
-                ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
-            }
-        })
+                ((None, None), None) => Answers { count: default_count.min(copies.n), level: None },
+            },
+        )
     }
 
-    /// Whether a level is just a count, which any replicas can satisfy.
+    /// Returns whether a level is a plain count that any replicas can satisfy.
     fn is_count(&self, level: &Level) -> bool {
         level.requirements().all(|need| match need.of {
             Scope::Any => true,
@@ -124,7 +125,7 @@ impl<'a> Replicas<'a> {
     }
 }
 
-/// Works out N from the copies of the regions, and R and W from their levels.
+/// Derives N from the per-region replica counts, and R and W from their consistency levels.
 pub(super) fn with_counts(mut spec: Spec) -> Spec {
     let Replication { per_region, read_level, write_level, .. } = &spec.cluster.replication;
     if per_region.is_none() && read_level.is_none() && write_level.is_none() {
@@ -134,7 +135,7 @@ pub(super) fn with_counts(mut spec: Spec) -> Spec {
     if let Some(copies) = per_region {
         spec.cluster.replication.n = copies.of(&name_table.regions).into_iter().fold(0, u32::saturating_add);
     }
-    // Sums of larger numbers could overflow, and the rules refuse them.
+    // Sums of larger numbers could overflow, and validation rejects them anyway.
     if spec.cluster.replication.n <= u8::MAX.into() {
         let [r, w] = Replicas::of(&spec, &name_table).answers(QuorumOverride::default());
         let replication = &mut spec.cluster.replication;
@@ -151,19 +152,19 @@ pub struct Demand {
     pub answers: Answers,
     /// N: how many nodes of the preference list the operations use.
     pub n: u32,
-    /// Whether stand-ins take part.
+    /// Whether the quorum is strict or sloppy.
     pub quorum: Quorum,
-    /// The region of their coordinators, if it is always the same.
+    /// The coordinator's region, if it is always the same.
     region: Option<u32>,
 }
 
 impl Demand {
-    /// Whether any requirement of the consistency level has this scope.
+    /// Returns whether any requirement of the consistency level has this scope.
     pub fn has(&self, scope: Scope) -> bool {
         self.answers.level.is_some_and(|level| level.has_scope(scope))
     }
 
-    /// Whether some answers must be those of owners.
+    /// Returns whether some responses must come from owners.
     pub fn needs_owners(&self) -> bool {
         self.quorum == Quorum::Strict || self.has(Scope::Owners)
     }
@@ -180,29 +181,31 @@ pub struct Demands<'a> {
 }
 
 impl<'a> Demands<'a> {
-    /// The requirements of all clients of a scenario.
+    /// Collects the requirements of all clients of a scenario.
     pub fn from_spec(spec: &'a Spec, name_table: &NameTable) -> Demands<'a> {
         Demands::of_clients(spec, name_table, &KeySharingClients::everybody(spec))
     }
 
-    /// The requirements of one set of clients that share keys.
+    /// Collects the requirements of one set of clients that share keys.
     pub(super) fn of_clients(spec: &'a Spec, name_table: &NameTable, clients: &KeySharingClients<'_>) -> Demands<'a> {
-        let mut demands = Demands { replicas: Replicas::of(spec, name_table), reads: Vec::new(), writes: Vec::new() };
-        let region_of = |name: &str| name_table.regions.iter().position(|region| region == name).map(|at| at as u32);
-        let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
+        let mut requirements =
+            Demands { replicas: Replicas::of(spec, name_table), reads: Vec::new(), writes: Vec::new() };
+        let region_of =
+            |name: &str| name_table.regions.iter().position(|region| region == name).map(|index| index as u32);
+        let contacted_coordinates = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
         // The R of a write-only group is ignored if other clients read, and the W of a read-only group if other clients
         // write.
         let nobody_reads = !clients.groups.iter().any(|group| group.reads());
         let nobody_writes = !clients.groups.iter().any(|group| group.writes());
         for group in &clients.groups {
             let region = home_region(group, name_table).and_then(region_of);
-            let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
+            let writes_locally = contacted_coordinates && !matches!(group.routing, Routing::ClientDriven(_));
             for overrides in QuorumOverride::all_of_group(group) {
                 if nobody_reads || group.reads() {
-                    demands.add_read(overrides, region);
+                    requirements.add_read(overrides, region);
                 }
                 if nobody_writes || group.writes() {
-                    demands.add_write(overrides, if writes_there { region } else { None });
+                    requirements.add_write(overrides, if writes_locally { region } else { None });
                 }
             }
         }
@@ -214,81 +217,83 @@ impl<'a> Demands<'a> {
                 let region = via.and_then(|node| region_of(&name_table.nodes[node].region));
                 let overrides = QuorumOverride::of_operation(&operation);
                 if !matches!(step.action, Action::Put(_) | Action::Delete(_)) {
-                    demands.add_read(overrides, region);
+                    requirements.add_read(overrides, region);
                 }
                 if !matches!(step.action, Action::Get(_)) {
-                    demands.add_write(overrides, if stays { region } else { None });
+                    requirements.add_write(overrides, if contacted_coordinates { region } else { None });
                 }
             }
         }
 
-        // A kind of operation that nobody uses has the cluster's R or W.
-        let quorum = demands.all().next().map(|demand| demand.quorum);
-        let usual = QuorumOverride { quorum, ..QuorumOverride::default() };
-        if demands.reads.is_empty() {
-            demands.add_read(usual, None);
+        // If there are no reads or no writes, fall back to the cluster's R or W.
+        let quorum = requirements.all().next().map(|requirement| requirement.quorum);
+        let cluster_default = QuorumOverride { quorum, ..QuorumOverride::default() };
+        if requirements.reads.is_empty() {
+            requirements.add_read(cluster_default, None);
         }
-        if demands.writes.is_empty() {
-            demands.add_write(usual, None);
+        if requirements.writes.is_empty() {
+            requirements.add_write(cluster_default, None);
         }
-        demands
+        requirements
     }
 
-    /// `region` is that of the coordinator, if it is known.
+    /// Adds a read requirement. `region` is the coordinator's region, if known.
     fn add_read(&mut self, overrides: QuorumOverride, region: Option<u32>) {
-        let [answers, _] = self.replicas.answers(overrides);
-        let demand = self.demand(overrides, answers, region);
-        if !self.reads.contains(&demand) {
-            self.reads.push(demand);
+        let [responses, _] = self.replicas.answers(overrides);
+        let requirement = self.demand(overrides, responses, region);
+        if !self.reads.contains(&requirement) {
+            self.reads.push(requirement);
         }
     }
 
     fn add_write(&mut self, overrides: QuorumOverride, region: Option<u32>) {
-        let [_, answers] = self.replicas.answers(overrides);
-        let demand = self.demand(overrides, answers, region);
-        if !self.writes.contains(&demand) {
-            self.writes.push(demand);
+        let [_, responses] = self.replicas.answers(overrides);
+        let requirement = self.demand(overrides, responses, region);
+        if !self.writes.contains(&requirement) {
+            self.writes.push(requirement);
         }
     }
 
-    fn demand(&self, overrides: QuorumOverride, answers: Answers, region: Option<u32>) -> Demand {
+    fn demand(&self, overrides: QuorumOverride, responses: Answers, region: Option<u32>) -> Demand {
         let n = self.replicas.copies(overrides.n).n;
         let quorum = overrides.quorum.unwrap_or(self.replicas.replication.quorum);
-        Demand { answers, n, quorum, region }
+        Demand { answers: responses, n, quorum, region }
     }
 
-    /// The requirements of both reads and writes.
+    /// Iterates over the requirements of both reads and writes.
     pub fn all(&self) -> impl Iterator<Item = &Demand> {
         self.reads.iter().chain(&self.writes)
     }
 
-    /// The largest N.
+    /// Returns the largest N.
     pub fn n(&self) -> u32 {
-        self.all().map(|demand| demand.n).max().expect("there is a read and a write")
+        self.all().map(|requirement| requirement.n).max().expect("there is a read and a write")
     }
 
-    /// Whether every quorum of `these` intersects every quorum of `those`.
-    pub fn meet(&self, these: &[Demand], those: &[Demand]) -> bool {
-        let [these, those] =
-            [these, those].map(|all| all.iter().flat_map(|demand| self.quotas(demand)).collect::<Vec<_>>());
+    /// Returns whether every quorum of `left` intersects every quorum of `right`.
+    pub fn meet(&self, left: &[Demand], right: &[Demand]) -> bool {
+        let [left, right] = [left, right].map(|requirements| {
+            requirements.iter().flat_map(|requirement| self.quotas(requirement)).collect::<Vec<_>>()
+        });
         let copies = self.replicas.copies(Some(self.n()));
-        these.iter().all(|quotas| those.iter().all(|other| quotas_meet(quotas, other, copies)))
+        left.iter().all(|quotas| right.iter().all(|other| quotas_meet(quotas, other, copies)))
     }
 
-    /// The quotas of replicas that a demand requires, for each coordinator that it may have.
-    pub(crate) fn quotas(&self, demand: &Demand) -> Vec<Vec<Quota>> {
-        let Some(level) = demand.answers.level else {
-            return vec![vec![Quota { count: demand.answers.count, region: None, scope: Scope::Any }]];
+    /// Returns the replica quotas that a requirement imposes, for each region that its coordinator may be in.
+    pub(crate) fn quotas(&self, requirement: &Demand) -> Vec<Vec<Quota>> {
+        let Some(level) = requirement.answers.level else {
+            return vec![vec![Quota { count: requirement.answers.count, region: None, scope: Scope::Any }]];
         };
-        let of_owners = demand.quorum == Quorum::Sloppy && demand.has(Scope::Owners);
-        let binds = |quota: &Quota| quota.scope != Scope::HintsToo && (!of_owners || quota.scope == Scope::Owners);
-        let regions = demand.region.map_or(0..self.replicas.regions, |region| region..region + 1);
-        let copies = self.replicas.copies(Some(demand.n));
-        regions.map(|region| level.quotas(copies, region).into_iter().filter(binds).collect()).collect()
+        let only_owners_count = requirement.quorum == Quorum::Sloppy && requirement.has(Scope::Owners);
+        let is_binding =
+            |quota: &Quota| quota.scope != Scope::HintsToo && (!only_owners_count || quota.scope == Scope::Owners);
+        let regions = requirement.region.map_or(0..self.replicas.regions, |region| region..region + 1);
+        let copies = self.replicas.copies(Some(requirement.n));
+        regions.map(|region| level.quotas(copies, region).into_iter().filter(is_binding).collect()).collect()
     }
 }
 
-/// The fewest replicas that an acknowledged write of `group` waits for, or a write of the script if `group` is `None`.
+/// Returns the minimum number of replicas that a write of `group` waits for, or a scripted write if `group` is `None`.
 /// Returns `None` if there are no writes.
 pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
     let levels = match group {
@@ -298,11 +303,11 @@ pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientG
             steps.filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?))).collect()
         }
     };
-    let answers = levels.into_iter().map(|level| Replicas::of(spec, name_table).answers(level)[1]);
-    answers.map(|w| if w.level.is_some_and(|level| level.has_scope(Scope::HintsToo)) { 0 } else { w.count }).min()
+    let responses = levels.into_iter().map(|level| Replicas::of(spec, name_table).answers(level)[1]);
+    responses.map(|w| if w.level.is_some_and(|level| level.has_scope(Scope::HintsToo)) { 0 } else { w.count }).min()
 }
 
-/// Whether every set of responses that satisfies `left` shares a replica with every set that satisfies `right`.
+/// Returns whether every set of responses that satisfies `left` shares a replica with every set that satisfies `right`.
 pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -> bool {
     let mut regions = copies.per_region.iter().zip(0..);
     u64::from(required_responses(left)) + u64::from(required_responses(right)) > u64::from(copies.n)
@@ -310,37 +315,39 @@ pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: ReplicaCounts<'_>) -
             .any(|(&copies, region)| required_in_region(left, region) + required_in_region(right, region) > copies)
 }
 
-/// R or W as a scenario writes it: the level if there is one, otherwise the count.
+/// Encodes R or W as in a scenario file: the level if there is one, otherwise the count.
 pub fn written(count: u32, level: Option<Level>) -> Json {
     levels::WrittenAnswers(count, level).encode()
 }
 
-/// R or W as a label: the consistency level without JSON quotes if there is a level, otherwise the count.
+/// Formats R or W as a label: the consistency level without JSON quotes if there is one, otherwise the count.
 pub fn label(count: u32, level: Option<Level>) -> String {
-    let written = written(count, level);
-    written.as_str().map_or_else(|| written.to_string(), String::from)
+    let json = written(count, level);
+    json.as_str().map_or_else(|| json.to_string(), String::from)
 }
 
-/// The region that the requests of a group never leave.
+/// Returns the region that a group's requests are confined to, if any.
 pub(super) fn home_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
-    let stays = match &group.routing {
+    let is_local = match &group.routing {
         Routing::LoadBalancer(balancer) => balancer.among == Among::Near && balancer.failover == Failover::Never,
         Routing::RingAware(polling) => polling.among == Reach::Near,
         Routing::ClientDriven(_) => true,
     };
-    if stays { located_region(group, name_table) } else { None }
+    if is_local { located_region(group, name_table) } else { None }
 }
 
-/// The region of a group's clients, if they are all in one.
+/// Returns the region of a group's clients, if they are all in one.
 fn located_region<'w>(group: &'w ClientGroup, name_table: &'w NameTable) -> Option<&'w str> {
     match &group.location {
         Location::Region(region) => Some(region),
-        Location::Rack(rack) => name_table.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, of)| &of[..]),
+        Location::Rack(rack) => {
+            name_table.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, region)| &region[..])
+        }
         _ => None,
     }
 }
 
-/// The most responses that can count towards a need.
+/// Returns the maximum number of responses that can count towards `need`.
 pub fn max_answers(need: Need, copies: ReplicaCounts<'_>) -> u32 {
     let regions = || copies.per_region.iter().copied().filter(|&copies| copies > 0);
     match (need.of, need.count) {

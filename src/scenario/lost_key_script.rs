@@ -1,4 +1,4 @@
-//! The script of a key that is lost: a write, the failures of its owners' disks, and a read that finds nothing.
+//! Generates a script that demonstrates data loss: a write, disk failures on the key's owners, and an empty read.
 
 use serde_json::json;
 
@@ -9,8 +9,8 @@ use super::spec::{Position, Spec};
 use crate::kernel::time::Span;
 
 impl Spec {
-    /// The scenario in which a key at this position is written at the start, and read a second after the last of these
-    /// nodes has come back with an empty disk.
+    /// Returns a scenario that writes a key at `position` at the start, and reads it one second after the last node in
+    /// `failures` has restarted with an empty disk.
     pub(crate) fn losing_a_key(self, position: Position, failures: &[Failure]) -> Spec {
         let name_table = NameTable::of(&self);
         let names: Vec<&str> = failures.iter().map(|failure| name_table.nodes[failure.node].name.as_str()).collect();
@@ -21,9 +21,9 @@ impl Spec {
                 "crash": { "nodes": name, "disk": "lost" },
             })
         });
-        let at = failures.iter().map(Failure::until).max().unwrap_or_default() + Span::from_secs(1);
+        let read_time = failures.iter().map(Failure::until).max().unwrap_or_default() + Span::from_secs(1);
         let read = json!({
-            "name": "read", "at": at.encode(), "client": "user", "get": { "key": "K" }, "expect": { "values": ["v1"] },
+            "name": "read", "at": read_time.encode(), "client": "user", "get": { "key": "K" }, "expect": { "values": ["v1"] },
         });
         Spec {
             about: format!(

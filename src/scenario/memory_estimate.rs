@@ -1,8 +1,9 @@
-//! Estimates the memory of a run from its scenario, before anything is allocated.
+//! Estimates the memory usage of a run from its scenario, before anything is allocated.
 //!
-//! The estimate is the same on every machine. It counts what the configuration decides: keys, used and moved keys,
-//! sessions and their contexts, requests in flight, nodes and their views of each other, tokens, and measurements. It
-//! ignores values that keep growing, such as sets that are never emptied, and the backlog of an overloaded cluster.
+//! The estimate is the same on every machine. It covers what the configuration determines: declared, used and moved
+//! keys, sessions and their contexts, requests in flight, nodes and their views of each other, tokens, and
+//! measurements.
+//! It ignores unbounded growth, such as sets that are never emptied and the backlog of an overloaded cluster.
 
 mod load;
 mod popularity;
@@ -24,7 +25,7 @@ use crate::workload::config::ContextRule;
 /// The default memory limit of a run: 4 GiB.
 pub const ALLOWED: u64 = 4 << 30;
 
-/// The estimated memory of a run.
+/// The estimated memory usage of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Needs {
     /// The estimate in bytes.
@@ -33,22 +34,22 @@ pub struct Needs {
     pub said: String,
 }
 
-// The following sizes were measured. The first two are the bytes per declared key, and per copy of a key in the lists
+// The following sizes were measured. The first two are the bytes per declared key, and per key replica in the lists
 // that Merkle trees and restarts scan.
 const KEY_BYTES: f64 = 64.0;
 const LISTED: f64 = 8.0;
-/// Bytes per copy of a key that has been touched during the run.
+/// Bytes per key replica that is touched during the run.
 const COPY_BYTES: f64 = 50.0;
 /// Bytes per key that clients use.
 const USED_KEY_BYTES: f64 = 300.0;
-/// Bytes of the judge's state per key.
+/// Bytes of checker state per key.
 const JUDGED_KEY_BYTES: f64 = 750.0;
-/// Bytes per version, and per record that the judge keeps of a write.
+/// Bytes per version, and per write record in the checker.
 const VERSION_BYTES: f64 = 150.0;
 const RECORD: f64 = 150.0;
-/// The judge keeps this many records of a key, each with its version, before it discards any.
+/// The number of records per key, each with its version, that the checker keeps before it discards any.
 const RECORDS_PER_KEY: f64 = 16.0;
-/// Bytes of the judge's state per key that is only moved between nodes.
+/// Bytes of checker state per key that is only moved between nodes.
 const JUDGED_MOVED_KEY_BYTES: f64 = 1_200.0;
 const SESSION: f64 = 370.0;
 /// Bytes per node, and per peer that a node knows.
@@ -74,24 +75,25 @@ const TALLIED_SESSION: f64 = 40.0;
 /// Bytes of the program's code and of tables of bounded size.
 const PROGRAM_BYTES: f64 = 32e6;
 
-/// The rows of a timeline whose bucket is not given, at most.
+/// The maximum number of timeline rows when `measure.bucket` is not set.
 const ROWS_MAX: u64 = 10_000;
 
-/// The shortest round bucket that keeps the timeline of a run small.
+/// Returns the shortest round bucket width that keeps the timeline within `MAX_TIMELINE_ROWS`.
 pub(super) fn bucket(spec: &Spec) -> Span {
-    let least = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0).div_ceil(ROWS_MAX);
-    let round = [1, 10, 60, 600, 3_600, 21_600].map(Span::from_secs).into_iter().find(|bucket| bucket.0 >= least);
-    round.unwrap_or(Span(least.next_multiple_of(Span::from_secs(86_400).0)))
+    let min_width = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0).div_ceil(ROWS_MAX);
+    let round = [1, 10, 60, 600, 3_600, 21_600].map(Span::from_secs).into_iter().find(|bucket| bucket.0 >= min_width);
+    round.unwrap_or(Span(min_width.next_multiple_of(Span::from_secs(86_400).0)))
 }
 
-/// The share of keys that may move to another node or be lost by one, if the ring is even.
+/// Returns the fraction of keys that may move between nodes or be lost by a node, assuming a balanced ring.
 fn moved_share(spec: &Spec, name_table: &NameTable) -> f64 {
-    let of_one_node = f64::from(spec.cluster.replication.n) / name_table.nodes.len().max(1) as f64;
-    let of_nodes = |nodes: &Selector| name_table.nodes_of(nodes).map_or(1.0, |nodes| nodes.len() as f64 * of_one_node);
-    let of_step = |step: &Step| match &step.action {
-        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => of_one_node,
-        Action::Crash(crash) if crash.disk == DiskFate::Lost => of_nodes(&crash.nodes),
-        Action::Wipe(wipe) => of_nodes(&wipe.nodes),
+    let node_fraction = f64::from(spec.cluster.replication.n) / name_table.nodes.len().max(1) as f64;
+    let selected_fraction =
+        |nodes: &Selector| name_table.nodes_of(nodes).map_or(1.0, |nodes| nodes.len() as f64 * node_fraction);
+    let step_fraction = |step: &Step| match &step.action {
+        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => node_fraction,
+        Action::Crash(crash) if crash.disk == DiskFate::Lost => selected_fraction(&crash.nodes),
+        Action::Wipe(wipe) => selected_fraction(&wipe.nodes),
         Action::Replicate(_) => 1.0,
         Action::Get(_)
         | Action::Put(_)
@@ -111,8 +113,8 @@ fn moved_share(spec: &Spec, name_table: &NameTable) -> f64 {
         | Action::Repair(_)
         | Action::Load(_) => 0.0,
     };
-    let at_random = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(moves_data);
-    if at_random { 1.0 } else { spec.script.iter().map(of_step).sum::<f64>().min(1.0) }
+    let moves_randomly = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(moves_data);
+    if moves_randomly { 1.0 } else { spec.script.iter().map(step_fraction).sum::<f64>().min(1.0) }
 }
 
 fn moves_data(chaos: &Chaos) -> bool {
@@ -124,10 +126,10 @@ fn moves_data(chaos: &Chaos) -> bool {
 /// One contribution to the estimate: its bytes, the path of the field that causes it, and a description.
 type Contribution = (f64, String, String);
 
-/// Keys that groups share, and the sums of what each group does with them.
+/// A set of keys shared by client groups, with their combined usage.
 #[derive(Default)]
 struct KeySet {
-    /// The field of the group that has the most.
+    /// The path of the field that declares the most keys.
     path: String,
     count: f64,
     preloaded: f64,
@@ -138,51 +140,52 @@ struct KeySet {
 }
 
 impl KeySet {
-    fn part(self, is_judged: bool, moved_share: f64) -> Contribution {
+    fn part(self, has_checker: bool, moved_fraction: f64) -> Contribution {
         let KeySet { path, count, preloaded, n, used, written, records } = self;
         let used = used.min(count);
         let written = written.min(count);
         let records = records.min(count * RECORDS_PER_KEY);
-        let moved = preloaded * moved_share;
-        let stored = count * KEY_BYTES
+        let moved = preloaded * moved_fraction;
+        let store_bytes = count * KEY_BYTES
             + preloaded * n * LISTED
             + (used + moved) * USED_KEY_BYTES
             + (written + moved) * n * COPY_BYTES;
-        let judged = used * JUDGED_KEY_BYTES + moved * JUDGED_MOVED_KEY_BYTES + records * (VERSION_BYTES + RECORD);
+        let checker_bytes =
+            used * JUDGED_KEY_BYTES + moved * JUDGED_MOVED_KEY_BYTES + records * (VERSION_BYTES + RECORD);
         (
-            stored + if is_judged { judged } else { written * VERSION_BYTES },
+            store_bytes + if has_checker { checker_bytes } else { written * VERSION_BYTES },
             path,
             format!("{count:.0} keys with N = {n}"),
         )
     }
 }
 
-/// Whether sessions keep a context for each key that they use, because some of their writes are not part of a
+/// Returns whether sessions keep a context for each key that they use, because some of their writes are not part of a
 /// read-modify-write and carry a remembered context.
 fn keeps_contexts(group: &ClientGroup) -> bool {
     group.keys != KeyChoice::New && group.context_of_writes().is_some_and(|rule| rule != ContextRule::None)
 }
 
-/// The memory that the client groups and their keys need.
+/// Returns the memory contributions of the client groups and their keys.
 fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contribution> {
-    let pace = Pace::from_spec(spec, files, name_table);
+    let model = Pace::from_spec(spec, files, name_table);
     let mut parts = Vec::new();
     let mut key_sets = BTreeMap::<_, KeySet>::new();
-    let mut by_group = Vec::new();
+    let mut group_operations = Vec::new();
     for group in &spec.clients {
         let path = |field: &str| format!("clients.{}.{field}", group.name);
         let sessions = f64::from(group.count);
         let n = f64::from(group.n.unwrap_or(spec.cluster.replication.n));
-        let Load { operations, writes, in_flight } = pace.load(group);
+        let Load { operations, writes, in_flight } = model.load(group);
         parts.push((sessions * SESSION, path("count"), format!("{sessions} sessions")));
-        by_group.push(operations);
+        group_operations.push(operations);
 
-        let pacer = match group.arrival {
+        let rate_field = match group.arrival {
             Arrival::Open(_) => "arrival.open.rate",
             Arrival::Closed(_) => "count",
             Arrival::Trace(_) => "arrival.trace",
         };
-        let field = if group.operations_per_arrival() > 1.0 { "fan_out" } else { pacer };
+        let field = if group.operations_per_arrival() > 1.0 { "fan_out" } else { rate_field };
         parts.push((
             in_flight * (REQUEST_BYTES + n * REQUEST_COPY_BYTES),
             path(field),
@@ -190,26 +193,28 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contr
         ));
 
         let (keys, field, shared_by) = match (&group.arrival, &group.keys) {
-            (Arrival::Trace(how), _) => {
-                (files.traces.get(&how.file).map_or(0.0, |trace| trace.keys.len() as f64), pacer, ("file", &how.file))
-            }
-            (_, KeyChoice::New) => (writes, pacer, ("group", &group.name.0)),
+            (Arrival::Trace(arrival), _) => (
+                files.traces.get(&arrival.file).map_or(0.0, |trace| trace.keys.len() as f64),
+                rate_field,
+                ("file", &arrival.file),
+            ),
+            (_, KeyChoice::New) => (writes, rate_field, ("group", &group.name.0)),
             (_, KeyChoice::Only(keys)) => (keys.len() as f64, "keys", ("group", &group.name.0)),
             (_, keys) => (keys.count().map_or(0.0, f64::from), "keys", ("prefix", &group.key_prefix.0)),
         };
-        let set = key_sets.entry(shared_by).or_default();
+        let key_set = key_sets.entry(shared_by).or_default();
         let popularity = Popularity::from_group(group, keys);
-        if keys > set.count {
-            set.count = keys;
-            set.path = path(field);
+        if keys > key_set.count {
+            key_set.count = keys;
+            key_set.path = path(field);
         }
         if group.preload && group.keys != KeyChoice::New {
-            set.preloaded = set.preloaded.max(keys);
+            key_set.preloaded = key_set.preloaded.max(keys);
         }
-        set.n = set.n.max(n);
-        set.used += popularity.capped(operations, 1.0);
-        set.written += popularity.capped(writes, 1.0);
-        set.records += popularity.capped(writes, RECORDS_PER_KEY);
+        key_set.n = key_set.n.max(n);
+        key_set.used += popularity.capped(operations, 1.0);
+        key_set.written += popularity.capped(writes, 1.0);
+        key_set.records += popularity.capped(writes, RECORDS_PER_KEY);
 
         if keeps_contexts(group) {
             let contexts = popularity.capped(operations, sessions).min(keys * sessions);
@@ -220,30 +225,31 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contr
             parts.push((bytes, path("count"), format!("{contexts:.0} contexts that sessions keep")));
         }
     }
-    let moved_share = moved_share(spec, name_table);
-    parts.extend(key_sets.into_values().map(|set| set.part(spec.measure.judge, moved_share)));
-    parts.push(histograms(spec, name_table, &by_group));
+    let moved = moved_share(spec, name_table);
+    parts.extend(key_sets.into_values().map(|key_set| key_set.part(spec.measure.judge, moved)));
+    parts.push(histograms(spec, name_table, &group_operations));
     parts
 }
 
-/// The tallies of groups and regions in all windows. `by_group` has the operations of each group.
-fn histograms(spec: &Spec, name_table: &NameTable, by_group: &[f64]) -> Contribution {
-    let tally = |operations: f64| (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
+/// Returns the contribution of the histograms for groups and regions in all windows. `group_operations` is the number
+/// of operations in each group.
+fn histograms(spec: &Spec, name_table: &NameTable, group_operations: &[f64]) -> Contribution {
+    let histogram_bytes = |operations: f64| (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
     let regions = name_table.regions.len();
     let windows = spec.windows.iter().count() + 1;
-    let mut of_a_window: f64 = by_group.iter().copied().map(tally).sum();
-    let mut whose = pluralize(by_group.len(), "group");
+    let mut window_bytes: f64 = group_operations.iter().copied().map(histogram_bytes).sum();
+    let mut subject = pluralize(group_operations.len(), "group");
     if regions > 1 {
-        // A region's sessions lie between those of the others.
+        // The sessions of different regions are interleaved, so each region is charged for all sessions.
         let sessions: f64 = spec.clients.iter().map(|group| f64::from(group.count)).sum();
-        of_a_window +=
-            regions as f64 * (tally(by_group.iter().sum::<f64>() / regions as f64) + sessions * TALLIED_SESSION);
-        whose += &format!(" and {regions} regions");
+        window_bytes += regions as f64
+            * (histogram_bytes(group_operations.iter().sum::<f64>() / regions as f64) + sessions * TALLIED_SESSION);
+        subject += &format!(" and {regions} regions");
     }
-    (of_a_window * windows as f64, "clients".into(), format!("the histograms of {whose} in each window"))
+    (window_bytes * windows as f64, "clients".into(), format!("the histograms of {subject} in each window"))
 }
 
-/// The estimated bytes of a setting's runs, with the path and a description of the largest contribution.
+/// Returns the estimated bytes of a setting's runs, with the path and a description of the largest contribution.
 ///
 /// This function reads no data files, so traces count as empty and delays from files as 0. A setting's `needs` includes
 /// the files.
@@ -259,14 +265,14 @@ pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String)
     let time = spec.duration.unwrap_or_default().0.saturating_add(spec.settle.0) as f64;
     let rows = (time / spec.measure.bucket.0.max(1) as f64).ceil();
     parts.push((rows * ROW_BYTES, "measure.bucket".into(), format!("{rows} rows of the timeline")));
-    let of_heartbeats = match spec.cluster.detector {
+    let heartbeat_bytes = match spec.cluster.detector {
         Detector::Phi { window, heartbeat_every, .. } => {
             WATCHED_PEER_BYTES + INTERVAL_BYTES * f64::from(window).min(time / heartbeat_every.0.max(1) as f64)
         }
         _ => 0.0,
     };
-    let of_nodes = nodes * NODE_BYTES + nodes * nodes * (PEER_BYTES + of_heartbeats);
-    parts.push((of_nodes, "cluster.nodes".into(), format!("the membership state of {nodes} nodes")));
+    let node_bytes = nodes * NODE_BYTES + nodes * nodes * (PEER_BYTES + heartbeat_bytes);
+    parts.push((node_bytes, "cluster.nodes".into(), format!("the membership state of {nodes} nodes")));
     let ranges = match &spec.cluster.ring {
         Ring::RandomTokens(ring) => f64::from(ring.per_node) * nodes,
         Ring::RandomTokensOverPartitions(ring) => f64::from(ring.per_node) * nodes + f64::from(ring.partitions),
@@ -275,22 +281,23 @@ pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String)
     };
     parts.push((ranges * RANGE_BYTES, "cluster.ring".into(), format!("{ranges} ranges of the ring")));
     let total: f64 = parts.iter().map(|(bytes, ..)| bytes).sum();
-    let (_, path, what) = parts.into_iter().max_by(|left, right| left.0.total_cmp(&right.0)).expect("there are parts");
+    let (_, path, description) =
+        parts.into_iter().max_by(|left, right| left.0.total_cmp(&right.0)).expect("there are parts");
     // The conversion saturates.
-    (total as u64, path, what)
+    (total as u64, path, description)
 }
 
 impl Needs {
-    /// The error message for an estimate that exceeds the limit.
-    pub fn message(bytes: u64, what: &str) -> String {
+    /// Formats the error message for an estimate that exceeds the limit.
+    pub fn message(bytes: u64, description: &str) -> String {
         let needed = size(bytes);
-        let enough = bytes.div_ceil(1 << 30).max(1);
+        let required_gib = bytes.div_ceil(1 << 30).max(1);
         format!(
-            "the run needs about {needed} of memory, most of it for {what}; use `--max-memory {enough}GiB` to run it"
+            "the run needs about {needed} of memory, most of it for {description}; use `--max-memory {required_gib}GiB` to run it"
         )
     }
 
-    /// The error for a run that needs more than this limit.
+    /// Formats the full error for a run that needs more than `limit` bytes.
     pub(crate) fn refusal(&self, limit: u64) -> String {
         format!("{}\nthe memory limit is {}", self.said.trim_end(), size(limit))
     }
@@ -312,14 +319,14 @@ mod tests {
     fn a_large_memory_estimate_is_reported_with_the_field_that_causes_it() {
         let text = "{ \"version\": 1, \"duration\": \"1s\", \"cluster\": { \"nodes\": 5 },\n  \"clients\": [ { \"name\": \"users\", \
              \"arrival\": { \"closed\": {} },\n    \"keys\": { \"uniform\": { \"count\": COUNT } } } ] }";
-        let needs = |count: &str| {
+        let estimate = |count: &str| {
             let text = text.replace("COUNT", count);
             let loaded = load(&Memory::new("a.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
             loaded.settings[0].needs.clone()
         };
-        assert!(needs("1000").bytes < 64 << 20, "a small run is small");
-        assert!(needs("1000000").bytes < super::ALLOWED, "a million keys are allowed by default");
-        let large = needs("67108864");
+        assert!(estimate("1000").bytes < 64 << 20, "a small run is small");
+        assert!(estimate("1000000").bytes < super::ALLOWED, "a million keys are allowed by default");
+        let large = estimate("67108864");
         assert!(large.bytes > super::ALLOWED, "{large:?}");
         assert!(large.said.starts_with("a.json:3:"), "{}", large.said);
         assert!(large.said.contains("clients.users.keys: the run needs about ") && large.said.contains("--max-memory"));
@@ -327,9 +334,9 @@ mod tests {
         let few = text.replace("COUNT", "2000000").replace(r#""closed": {}"#, r#""open": { "rate": "1000/s" }"#);
         let loaded = load(&Memory::new("a.json", &few), &[]).expect("two million keys are no problem");
         assert!(loaded.settings[0].needs.bytes < 1_200 << 20, "{:?}", loaded.settings[0].needs);
-        // Beyond the fixed limit on keys, the scenario is refused whatever the memory limit.
+        // Above the hard limit on keys, the scenario is rejected regardless of the memory limit.
         let text = text.replace("COUNT", "67108865");
-        let said = load(&Memory::new("a.json", &text), &[]).expect_err("too many").to_string();
-        assert!(said.contains("clients.users.keys: 67108865 keys (allowed at most 67108864)"), "{said}");
+        let message = load(&Memory::new("a.json", &text), &[]).expect_err("too many").to_string();
+        assert!(message.contains("clients.users.keys: 67108865 keys (allowed at most 67108864)"), "{message}");
     }
 }

@@ -1,6 +1,6 @@
-//! Metrics as a scenario names them: paths with a hint where they are unknown, and bounds in a metric's unit.
+//! Parses metric names, with suggestions for unknown ones, and converts bounds to a metric's unit.
 //!
-//! The vocabulary itself is [`crate::measure::metrics`].
+//! The metrics themselves are defined in [`crate::measure::metrics`].
 
 use super::errors::{nearest, suggestion};
 use super::input_error::InputError;
@@ -15,16 +15,16 @@ use crate::measure::humanize::truncated_list;
 use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
 use crate::protocol::coverage::CoveragePoint;
 
-/// The metrics of result files, and those of `nines`.
+/// Returns the names of all metrics in result files, and those of `nines`.
 pub(crate) fn paths() -> Vec<String> {
-    let of_nines = RiskKind::ALL.iter().map(|risk| Metric::Nines(*risk));
-    Metric::all().into_iter().chain(of_nines).map(|metric| metric.to_string()).collect()
+    let risk_metrics = RiskKind::ALL.iter().map(|risk| Metric::Nines(*risk));
+    Metric::all().into_iter().chain(risk_metrics).map(|metric| metric.to_string()).collect()
 }
 
-/// The metric of a path.
+/// Parses a metric name.
 ///
 /// # Errors
-/// That it is unknown, with the nearest path.
+/// Fails if the metric is unknown. The message suggests a similar name.
 pub fn parse(path: &str) -> Result<Metric, String> {
     if let Some(metric) = Metric::from_path(path) {
         return Ok(metric);
@@ -40,28 +40,28 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));
         return Err(format!("unknown coverage point {name:?}{hint}"));
     }
-    if let Some((before, rest)) = path.split_once('.').filter(|(_, rest)| Metric::from_path(rest).is_some()) {
+    if let Some((prefix, rest)) = path.split_once('.').filter(|(_, rest)| Metric::from_path(rest).is_some()) {
         return Err(format!(
-            "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {before}` for a group of clients?"
+            "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {prefix}` for a group of clients?"
         ));
     }
-    if let Some(meant) = with_own_statistic(path) {
-        return Err(format!("unknown metric {path:?}; did you mean `{meant}`?"));
+    if let Some(intended) = with_own_statistic(path) {
+        return Err(format!("unknown metric {path:?}; did you mean `{intended}`?"));
     }
     let known = paths();
     let known = || known.iter().map(String::as_str);
-    // Its rarest word says most about what was meant.
-    let with_word = |word: &str| known().filter(|known| word.len() > 3 && known.contains(word)).collect::<Vec<_>>();
+    // The rarest word in the name is the best clue to the intended metric.
+    let containing = |word: &str| known().filter(|known| word.len() > 3 && known.contains(word)).collect::<Vec<_>>();
     let related = path
         .split(['.', '_'])
         .take(8)
-        .map(with_word)
-        .filter(|all| !all.is_empty())
+        .map(containing)
+        .filter(|matches| !matches.is_empty())
         .min_by_key(Vec::len)
         .unwrap_or_default();
     let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied().chain(["tail"]);
     let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
-        Some(near) => format!("did you mean `{near}`?"),
+        Some(similar) => format!("did you mean `{similar}`?"),
         None if !related.is_empty() => format!("related: {};", truncated_list(related, 6)),
         None => "the usual ones are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
     };
@@ -71,7 +71,7 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` has all"))
 }
 
-/// The topic of a mechanism's name in other words, such as `hinted_handoff` or `Gossip`.
+/// Returns the topic that `text` refers to under another name, such as `hinted_handoff` or `Gossip`.
 fn mentioned_topic(text: &str) -> Option<Topic> {
     if text.contains('.') {
         return None;
@@ -84,12 +84,13 @@ fn mentioned_topic(text: &str) -> Option<Topic> {
     })
 }
 
-/// The metric that a path means if its statistic has another spelling. The nearest name would be another statistic.
+/// Returns the intended metric if `path` spells its statistic differently, such as `median` for `p50`. The most similar
+/// name would be a different statistic.
 fn with_own_statistic(path: &str) -> Option<Metric> {
-    let (family, written) = path.rsplit_once('.')?;
-    let written = written.to_lowercase().replace('_', ".");
-    let digits = written.trim_matches(|c: char| !c.is_ascii_digit());
-    let statistic = match written.as_str() {
+    let (family, suffix) = path.rsplit_once('.')?;
+    let suffix = suffix.to_lowercase().replace('_', ".");
+    let digits = suffix.trim_matches(|c: char| !c.is_ascii_digit());
+    let statistic = match suffix.as_str() {
         _ if digits == "100" => "max".into(),
         "maximum" => "max".into(),
         "median" | "med" => "p50".into(),
@@ -100,16 +101,16 @@ fn with_own_statistic(path: &str) -> Option<Metric> {
         _ => format!("p{digits}"),
     };
     let (first, rest) = family.split_at(family.find('.').unwrap_or(family.len()));
-    let of = |first: &str| Metric::from_path(&format!("{first}{rest}.{statistic}"));
-    of(first).or_else(|| synonyms(first).find_map(of))
+    let lookup = |first: &str| Metric::from_path(&format!("{first}{rest}.{statistic}"));
+    lookup(first).or_else(|| synonyms(first).find_map(lookup))
 }
 
-/// Parses the name of a metric with its narrowing. The error has a hint.
+/// Parses a metric name with its filters. The error includes a suggestion.
 pub(crate) fn query(text: &str) -> Result<Query, InputError> {
     text.parse().map_err(explained)
 }
 
-/// Like [`query`], but without checking that runs measure the metric.
+/// Like [`parse_query`], but does not check that runs measure the metric.
 pub(crate) fn written_query(text: &str) -> Result<Query, InputError> {
     Query::as_written(text).map_err(explained)
 }
@@ -119,24 +120,24 @@ fn explained(error: QueryError) -> InputError {
     InputError::new(with_hint.unwrap_or_else(|| error.to_string()))
 }
 
-/// A bound as a number in a unit.
+/// Converts a bound to a number in `unit`.
 ///
 /// # Errors
-/// Why the value is in another unit.
+/// Fails if the bound cannot be parsed in that unit.
 pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
     let wrong_unit = || format!("not in the metric's unit (got {}, allowed {})", shown(bound), unit.allowed());
-    // Where a text has two readings, the message of its parser names them.
-    let explained = |error: InputError| if error.is_ambiguous() { error.to_string() } else { wrong_unit() };
+    // For ambiguous input, keep the parser's message, which lists both interpretations.
+    let to_message = |error: InputError| if error.is_ambiguous() { error.to_string() } else { wrong_unit() };
     match (unit, bound) {
         (Unit::Ms, Scalar::Text(text)) => {
             let (sign, text) = text.strip_prefix('-').map_or((1.0, text.as_str()), |rest| (-1.0, rest));
-            scalars::duration(text).map(|span| sign * span.as_ms()).map_err(explained)
+            scalars::duration(text).map(|span| sign * span.as_ms()).map_err(to_message)
         }
-        (Unit::Bytes, Scalar::Text(text)) => scalars::size(text).map(|size| size.0 as f64).map_err(explained),
-        (Unit::PerSecond, Scalar::Text(text)) => scalars::rate(text).map(|rate| rate.per_second()).map_err(explained),
+        (Unit::Bytes, Scalar::Text(text)) => scalars::size(text).map(|size| size.0 as f64).map_err(to_message),
+        (Unit::PerSecond, Scalar::Text(text)) => scalars::rate(text).map(|rate| rate.per_second()).map_err(to_message),
         (Unit::Ms | Unit::Bytes | Unit::PerSecond, _) => Err(wrong_unit()),
         (Unit::Fraction | Unit::Ratio | Unit::Risk, Scalar::Text(text)) if text.contains('%') => {
-            parse_number(text).map_err(explained)
+            parse_number(text).map_err(to_message)
         }
         (_, Scalar::Number(text)) => match text.parse::<f64>() {
             Ok(value) if value.is_finite() => Ok(value),
@@ -147,8 +148,8 @@ pub fn in_unit(unit: Unit, bound: &Scalar) -> Result<f64, String> {
 }
 
 impl Expectation {
-    /// Expects this value, in the unit of what is compared, and no other. Times and sizes are written in whole nanoseconds
-    /// and bytes.
+    /// Replaces all bounds with one that requires exactly `value`, given in `unit`. Durations and sizes are rounded to
+    /// whole nanoseconds and bytes.
     pub fn expect_value(&mut self, value: f64, unit: Unit) {
         let text = |text: String| Some(Scalar::Text(text));
         let (bound, within) = match unit {
@@ -193,17 +194,17 @@ mod tests {
 
     #[test]
     fn a_value_is_expected_in_its_unit() {
-        let written = |value: f64, unit: Unit| {
+        let round_trip = |value: f64, unit: Unit| {
             let mut expectation = Expectation::of_property("all", None);
             expectation.expect_value(value, unit);
             let bound = expectation.close_to.or(expectation.equals);
             let Some(OneOrMany::One(Some(bound))) = bound else { panic!("one bound") };
             in_unit(unit, &bound).expect("it is in the unit")
         };
-        assert_eq!(written(1000.6214271, Unit::Ms), 1000.621427);
-        assert_eq!(written(-0.5, Unit::Ms), -0.5);
-        assert_eq!((written(99.6, Unit::Bytes), written(0.1, Unit::PerSecond)), (100.0, 0.1));
-        assert_eq!(written(0.25, Unit::Fraction), 0.25);
+        assert_eq!(round_trip(1000.6214271, Unit::Ms), 1000.621427);
+        assert_eq!(round_trip(-0.5, Unit::Ms), -0.5);
+        assert_eq!((round_trip(99.6, Unit::Bytes), round_trip(0.1, Unit::PerSecond)), (100.0, 0.1));
+        assert_eq!(round_trip(0.25, Unit::Fraction), 0.25);
     }
 
     #[test]

@@ -1,7 +1,8 @@
-//! Reads scenario files. No other code knows their format.
+//! Loads scenario files. No other module knows their format.
 //!
-//! Text becomes a tree with source locations (`json`), the tree becomes typed values (`decode`, `spec`), and rules
-//! between fields are checked (`rules`), all before the first event. This layer does not know how a run works.
+//! The text is parsed into a tree with source locations (`json`), the tree is decoded into typed values (`decode`,
+//! `spec`), and cross-field rules are checked (`rules`), all before the simulation starts. This layer does not know
+//! how a run works.
 
 mod axis_notices;
 pub mod build;
@@ -90,28 +91,29 @@ use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
 #[doc(hidden)]
 pub use crate::released::scenario::*;
 
-/// A scenario that was read and found free of errors.
+/// A parsed and validated scenario.
 #[derive(Clone, Debug)]
 pub struct Loaded {
     /// The scenario's name, under which results are stored.
     pub name: String,
     /// A one-line description of the scenario.
     pub about: String,
-    /// xxh3 of the text and the overrides, without whitespace and comments. [`Files::hashes`] has those of data files.
+    /// The xxh3 hash of the text and overrides, ignoring whitespace and comments. Data files are hashed separately, in
+    /// [`Files::hashes`].
     pub hash: u128,
-    /// The scenario without any axis.
+    /// The scenario before any sweep axis is applied.
     pub base: Spec,
-    /// One setting for each combination of axes that breaks no rule; one without axes.
+    /// One setting for each valid combination of axis points, or a single setting if there are no axes.
     pub settings: Vec<Setting>,
-    /// The parsed data files that the scenario names.
+    /// The parsed data files that the scenario references.
     pub files: Files,
     /// Warnings that do not make the scenario invalid.
     pub notices: Vec<String>,
-    /// Combinations that break a rule.
+    /// Combinations that were skipped because they violate a rule.
     pub skipped: Vec<Skipped>,
-    /// The points of the file's axes that overrides have taken away, as in `r=1`.
+    /// The axis points in the file that overrides have removed, formatted like `r=1`.
     pub(crate) dropped_points: Vec<String>,
-    /// The text as it was given.
+    /// The source text.
     pub text: String,
     /// Whether requests queue for a single storage worker only because that is the default.
     pub(crate) assumes_one_worker: bool,
@@ -122,12 +124,12 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// Whether its bounds come from `--require`, and not from the file.
+    /// Returns whether the expectations come from `--require` rather than from the file.
     pub(crate) fn has_required_bounds(&self) -> bool {
         self.overrides.replaces_expectations
     }
 
-    /// The fields of `cluster` that the file itself has, unlike those of its store and the defaults.
+    /// Returns the fields of `cluster` that the file sets explicitly, excluding store defaults and other defaults.
     pub(crate) fn written_cluster_fields(&self) -> Vec<String> {
         let Ok(Some(jsonc_parser::JsonValue::Object(mut file))) =
             jsonc_parser::parse_to_value(&self.text, &Default::default())
@@ -137,44 +139,44 @@ impl Loaded {
         file.take_object("cluster").into_iter().flatten().map(|(field, _)| field.to_string()).collect()
     }
 
-    /// The path and value of each override that the user gave, in order.
+    /// Returns the path and value of each user-supplied override, in order.
     pub(crate) fn given_overrides(&self) -> &[(String, String)] {
         &self.overrides.given
     }
 
-    /// Whether any overrides were applied to the text.
+    /// Returns whether any overrides were applied.
     pub(crate) fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()
     }
 
-    /// Whether `stored` is the hash that this or an earlier version computes for the text and its overrides.
+    /// Returns whether `stored` is the hash that this or an earlier release computes for the text and overrides.
     pub(crate) fn has_hash(&self, stored: u128) -> bool {
         stored == self.hash || self.earlier_hashes().any(|hash| hash == stored)
     }
 
-    /// The hashes that earlier versions may have given this text and these overrides.
+    /// Returns the hashes that earlier releases may have computed for the text and overrides.
     pub(crate) fn earlier_hashes(&self) -> impl Iterator<Item = u128> + use<> {
         self.overrides.earlier_hashes(&self.text).into_iter()
     }
 }
 
-/// A combination of axis points that was skipped because it breaks a rule.
+/// A combination of axis points that was skipped because it violates a rule.
 #[derive(Clone, Debug)]
 pub struct Skipped {
     /// The value on each axis.
     pub values: Vec<AxisValue>,
-    /// The field, and the rule that it breaks.
+    /// The offending field and the rule that it violates.
     pub because: String,
 }
 
-/// One setting of the sweep.
+/// One configuration of a sweep: a valid combination of axis points.
 #[derive(Clone, Debug)]
 pub struct Setting {
-    /// Its number from 0, in the order of the axes; combinations that were skipped have none.
+    /// The zero-based index in sweep order. Skipped combinations are not numbered.
     pub number: u32,
     /// The value on each axis.
     pub values: Vec<AxisValue>,
-    /// The scenario in this setting.
+    /// The scenario with these axis values applied.
     pub spec: Spec,
     /// Warnings that apply only to this setting.
     pub notices: Vec<String>,
@@ -182,24 +184,24 @@ pub struct Setting {
     pub needs: Needs,
 }
 
-/// Reads a scenario and its data files, and applies `overrides` (path and value, as for `--set`).
+/// Loads a scenario and its data files, applying `overrides` (path and value pairs, as for `--set`).
 ///
 /// # Errors
-/// All errors, each with its source location, path and reason.
+/// Returns all errors found, each with its source location, path and message.
 pub fn load(source: &dyn Source, overrides: &[(String, String)]) -> Result<Loaded, Errors> {
     Draft::read(source, overrides)?.understand()
 }
 
-/// A scenario that has been parsed but not yet decoded, so that its tree can still be changed.
+/// A scenario that has been parsed but not yet decoded, so its tree can still be modified.
 #[derive(Clone)]
 pub struct Draft<'a> {
     source: &'a dyn Source,
-    /// The source's text in the form in which it is hashed.
+    /// The canonical form of the source text, used for hashing.
     compact_text: CompactText,
     tree: Node,
     schema: Arc<Json>,
     overrides: Overrides,
-    /// The path and the value of each override that has a comma.
+    /// The path and value of each override whose value contains a comma.
     with_commas: Vec<(String, String)>,
     file_axes: FileAxes,
 }
@@ -208,7 +210,7 @@ impl<'a> Draft<'a> {
     /// Parses the text and applies the overrides.
     ///
     /// # Errors
-    /// The text is not JSON, or the path of an override cannot be followed.
+    /// Fails if the text is not valid JSON or an override has an invalid path.
     pub fn read(source: &'a dyn Source, overrides: &[(String, String)]) -> Result<Draft<'a>, Errors> {
         let mut cx = errors_of(source);
         if !cx.is_empty() {
@@ -256,23 +258,23 @@ impl<'a> Draft<'a> {
         if cx.is_empty() {
             return Ok(draft);
         }
-        // Decoding collects the other errors, so that all are reported together.
+        // Also collect decoding errors, so that everything is reported together.
         mistakes::explain(&draft.tree, &draft.schema, &mut cx);
         Err(cx)
     }
 
-    /// As [`Loaded::has_hash`], without reading data files.
+    /// Like [`Loaded::has_hash`], but does not read data files.
     pub(crate) fn has_hash(&self, stored: u128) -> bool {
         self.overrides.hash(&self.compact_text) == stored
             || self.overrides.earlier_hashes(self.source.text()).contains(&stored)
     }
 
-    /// Whether the scenario sets a value at this path.
+    /// Returns whether the scenario sets a non-null value at `path`.
     pub fn says(&self, path: &str) -> bool {
         paths::get(&self.tree, path).is_some_and(|node| node.value != json::Value::Null)
     }
 
-    /// Whether two paths lead to the same field, however they are spelled.
+    /// Returns whether two paths refer to the same field, regardless of spelling.
     #[cfg(feature = "cli")]
     pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
         let [left, right] = [left, right].map(|path| spelling::respell_path(path, &self.schema));
@@ -280,43 +282,43 @@ impl<'a> Draft<'a> {
     }
 
     fn axis_rules(&self, axis: &spec::Axis) -> sweep::AxisRules {
-        let is_of_version_1 = !version::is_second(&self.tree) && self.file_axes.has(axis);
+        let is_version_1_axis = !version::is_second(&self.tree) && self.file_axes.has(axis);
         sweep::AxisRules {
-            replaces_objects: self.source.is_before_0_11() || is_of_version_1 && !self.source.is_of_0_11(),
-            switches: switches::SwitchRule::new(self.source, is_of_version_1),
+            replaces_objects: self.source.is_before_0_11() || is_version_1_axis && !self.source.is_of_0_11(),
+            switches: switches::SwitchRule::new(self.source, is_version_1_axis),
         }
     }
 
-    /// The store that the scenario names.
+    /// Returns the store selected by the `store` field.
     pub(crate) fn store(&self) -> Option<stores::Store> {
         stores::Store::from_tree(&self.tree)
     }
 
-    /// The scenario as JSON, with its overrides applied and `store` replaced by that store's defaults.
+    /// Formats the scenario as JSON text, with overrides applied and `store` replaced by that store's defaults.
     pub(crate) fn expanded(&self) -> String {
         layout::text(&stores::expanded(&self.tree).as_ref().unwrap_or(&self.tree).to_json())
     }
 
-    /// The scenario as JSON, with its overrides applied, in the spelling of the schema.
+    /// Returns the scenario as JSON, with overrides applied and spelling normalized.
     pub(crate) fn to_json(&self) -> Json {
         self.tree.to_json()
     }
 
-    /// Sets the value at a path. `why` names the source of the value in error messages.
+    /// Sets the value at `path`. `reason` identifies the source of the value in error messages.
     ///
     /// # Errors
-    /// The path cannot be followed, for example because it leads into a value that has no fields.
-    pub fn set(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
-        self.set_by(paths::set_as_given, path, value, why)
+    /// Fails if the path is invalid, for example because it descends into a scalar.
+    pub fn set(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
+        self.set_by(paths::set_as_given, path, value, reason)
     }
 
-    /// Sets a value that the program itself has encoded, so its spelling needs no normalizing.
-    pub(crate) fn set_encoded(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
-        self.set_by(paths::set_as_spelled, path, value, why)
+    /// Sets a value that the program encoded itself, so its spelling needs no normalization.
+    pub(crate) fn set_encoded(&mut self, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
+        self.set_by(paths::set_as_spelled, path, value, reason)
     }
 
-    fn set_by(&mut self, set: paths::Setter, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
-        let origin = Origin::Point { axis: "check".into(), point: why.into() };
+    fn set_by(&mut self, set: paths::Setter, path: &str, value: &Node, reason: &str) -> Result<(), Errors> {
+        let origin = Origin::Point { axis: "check".into(), point: reason.into() };
         self.overrides.push(path, &value.to_json().to_string(), value);
         set(&mut self.tree, path, value.clone().moved_to(&origin), &self.schema).map_err(|message| {
             let mut cx = errors_of(self.source);
@@ -325,31 +327,31 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Adds a member to a list of the scenario.
-    pub fn append(&mut self, list: &str, member: &impl Decode) {
-        let member = member.encode_node();
-        self.overrides.push(list, &member.to_json().to_string(), &member);
+    /// Appends `item` to the top-level list named `list`.
+    pub fn append(&mut self, list: &str, item: &impl Decode) {
+        let item = item.encode_node();
+        self.overrides.push(list, &item.to_json().to_string(), &item);
         let json::Value::Map(entries) = &mut self.tree.value else { return };
         match entries.iter_mut().find(|entry| entry.name == list).map(|entry| &mut entry.node) {
-            Some(Node { value: json::Value::List(members), .. }) => members.push(member),
-            Some(node) => *node = Node::new(json::Value::List(vec![member]), Origin::Nowhere),
+            Some(Node { value: json::Value::List(items), .. }) => items.push(item),
+            Some(node) => *node = Node::new(json::Value::List(vec![item]), Origin::Nowhere),
             None => entries.push(json::Entry {
                 name: list.to_string(),
                 origin: Origin::Nowhere,
-                node: Node::new(json::Value::List(vec![member]), Origin::Nowhere),
+                node: Node::new(json::Value::List(vec![item]), Origin::Nowhere),
             }),
         }
     }
 
-    /// Decodes the scenario without applying its axes or reading its files; `None` if it has errors.
+    /// Decodes the scenario without applying its axes or reading its data files. Returns `None` if decoding fails.
     pub(crate) fn base(&self) -> Option<Spec> {
         decode_with_defaults(&self.tree, self.source).map(|(spec, _)| spec)
     }
 
-    /// Decodes and checks the scenario, and reads its data files.
+    /// Decodes and validates the scenario, and reads its data files.
     ///
     /// # Errors
-    /// All errors, each with its source location, path and reason.
+    /// Returns all errors found, each with its source location, path and message.
     pub fn understand(&self) -> Result<Loaded, Errors> {
         let mut cx = errors_of(self.source);
         match self.understand_into(&mut cx) {
@@ -366,11 +368,12 @@ impl<'a> Draft<'a> {
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, compact_text, tree, schema, overrides, with_commas, file_axes } = self;
         let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
-            // The rules between fields are checked in the same round, if it is clear what the file means.
-            let mut mended = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
-            spelling::respell_axes(&mut mended.tree, schema);
-            mended.base()?;
-            for problem in mended.understand().err()?.take_problems() {
+            // If the errors have unambiguous fixes, validate the fixed tree too, to report rule violations in the same
+            // pass.
+            let mut fixed = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
+            spelling::respell_axes(&mut fixed.tree, schema);
+            fixed.base()?;
+            for problem in fixed.understand().err()?.take_problems() {
                 cx.error_at(problem.path, &problem.origin, problem.message);
             }
             return None;
@@ -398,8 +401,9 @@ impl<'a> Draft<'a> {
         if let Some(notice) = source.notice() {
             cx.notice(notice);
         }
-        let misread = with_commas.iter().filter_map(|(path, value)| commas::notice(path, value, || base.encode_node()));
-        for notice in misread {
+        let comma_notices =
+            with_commas.iter().filter_map(|(path, value)| commas::notice(path, value, || base.encode_node()));
+        for notice in comma_notices {
             cx.notice(notice);
         }
         let mut files = Files::default();
@@ -436,25 +440,25 @@ impl<'a> Draft<'a> {
             notice_kinds: Default::default(),
         };
         loaded.add_notices(cx.typed_notices());
-        for (setting, of_setting) in notices.into_iter().enumerate() {
-            loaded.settings[setting].notices = loaded.texts_for_part(of_setting);
+        for (index, setting_notices) in notices.into_iter().enumerate() {
+            loaded.settings[index].notices = loaded.texts_for_part(setting_notices);
         }
         Some(loaded)
     }
 
-    /// An override may take away what a file's `show` or `series` refers to. Such an entry is left out with a notice,
-    /// so that `--set sweep=null` works for any file.
+    /// Resolves `show` and `series`. An override may remove something that an entry refers to. Such an entry is dropped
+    /// with a notice instead of an error, so that `--set sweep=null` works for any file.
     fn shown(&self, base: &Spec, settings: &[Setting], cx: &mut Errors) -> show::Shown {
-        let (shown, wrong) = show::Shown::from_spec(base, settings, self.source);
+        let (shown, errors) = show::Shown::from_spec(base, settings, self.source);
         let is_overridden = self.overrides != Overrides::default();
-        let file = if is_overridden && !wrong.is_empty() { load(self.source, &[]).ok() } else { None };
-        for (path, error) in wrong {
-            let is_right_in_the_file = file.as_ref().is_some_and(|file| match path.split('.').next() {
-                Some("show") => file.base.show == base.show,
-                Some("series") => file.base.series == base.series && file.base.measure == base.measure,
+        let original = if is_overridden && !errors.is_empty() { load(self.source, &[]).ok() } else { None };
+        for (path, error) in errors {
+            let is_valid_without_overrides = original.as_ref().is_some_and(|original| match path.split('.').next() {
+                Some("show") => original.base.show == base.show,
+                Some("series") => original.base.series == base.series && original.base.measure == base.measure,
                 _ => false,
             });
-            if is_right_in_the_file {
+            if is_valid_without_overrides {
                 cx.notice_of_kind(
                     NoticeKind::Remark,
                     &format!(
@@ -470,17 +474,17 @@ impl<'a> Draft<'a> {
     }
 
     fn assumes_one_worker(&self, base: &Spec, settings: &[Setting]) -> bool {
-        let is_given = self.says("cluster.storage.workers") || self.says("cluster.storage.workers_per");
+        let is_explicit = self.says("cluster.storage.workers") || self.says("cluster.storage.workers_per");
         let has_store = settings.iter().any(|setting| setting.spec.expanded_store.is_some());
         let mut storages = settings.iter().map(|setting| &setting.spec.cluster.storage);
         let is_varied = storages.clone().any(|storage| storage.workers != base.cluster.storage.workers);
-        let instant = spec::DistSpec::Constant(Default::default());
-        let takes_time = storages.any(|storage| storage.read != instant || storage.write != instant);
-        takes_time && !base.clients.is_empty() && !is_given && !has_store && !is_varied
+        let zero_delay = spec::DistSpec::Constant(Default::default());
+        let takes_time = storages.any(|storage| storage.read != zero_delay || storage.write != zero_delay);
+        takes_time && !base.clients.is_empty() && !is_explicit && !has_store && !is_varied
     }
 }
 
-/// Decodes a scenario with the defaults of its store and version. Also returns the tree that has these defaults.
+/// Decodes a scenario after applying the defaults of its store and format version. Also returns the resulting tree.
 fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)> {
     let with_defaults = version::with_defaults(tree);
     let cx = &mut Errors::default();
@@ -504,10 +508,10 @@ fn apply_override(tree: &mut Node, field: &str, value: Node, source: &dyn Source
     }
 }
 
-/// Parses a command-line value as JSON, or else takes it as a string.
+/// Parses a command-line value as JSON, falling back to a plain string.
 fn command_value(text: &str, origin: &Origin) -> Node {
-    let mut nothing = Errors::default();
-    match json::parse(text, false, &mut nothing) {
+    let mut ignored_errors = Errors::default();
+    match json::parse(text, false, &mut ignored_errors) {
         Some(node) => node.moved_to(origin),
         None => Node::new(json::Value::Text(text.to_string()), origin.clone()),
     }
@@ -515,13 +519,13 @@ fn command_value(text: &str, origin: &Origin) -> Node {
 
 struct Expanded {
     settings: Vec<Setting>,
-    /// The notices of each setting, without those that all have.
+    /// The notices of each setting, excluding those common to all settings.
     notices: Vec<Vec<Notice>>,
     skipped: Vec<Skipped>,
 }
 
-/// Decodes every combination of the axes and checks its rules. Combinations that break a rule are skipped. Without axes,
-/// `only_setting` is decoded already.
+/// Decodes and validates every combination of axis points, skipping those that violate a rule. If there are no axes,
+/// `only_setting` is the already decoded scenario.
 fn expand(
     base: &Spec,
     mut only_setting: Option<(Spec, Node)>,
@@ -532,14 +536,14 @@ fn expand(
     let mut settings = Vec::new();
     let mut notices = Vec::new();
     let mut skipped: Vec<Skipped> = Vec::new();
-    let mut broken = errors_of(source);
-    let mut common: Option<Vec<Problem>> = None;
+    let mut all_violations = errors_of(source);
+    let mut common_violations: Option<Vec<Problem>> = None;
     let mut undecodable = mistakes::Combinations::default();
-    let mut replaced = source.bases().and_then(|bases| axis_notices::Replaced::new(tree, bases.as_ref().ok()?));
+    let mut shadowed = source.bases().and_then(|bases| axis_notices::Replaced::new(tree, bases.as_ref().ok()?));
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = draft.combination(number, &base.sweep, cx) else { continue };
-        if let Some(replaced) = &mut replaced {
-            replaced.see(&combination.tree);
+        if let Some(shadowed) = &mut shadowed {
+            shadowed.see(&combination.tree);
         }
         let store = stores::Store::from_tree(&combination.tree);
         let Some((mut spec, with_defaults)) =
@@ -556,37 +560,38 @@ fn expand(
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
             spec.expanded_store = store;
-            let needs = complete(&mut spec, &combination.tree, source, files, cx);
+            let memory = complete(&mut spec, &combination.tree, source, files, cx);
             for gap in store.iter().flat_map(|store| store.gaps_of_scenario(&spec)) {
                 rules.notice_of_kind(NoticeKind::Gap, &gap);
             }
             notices.push(rules.typed_notices());
             let number = settings.len() as u32;
-            settings.push(Setting { needs, number, values: combination.values, spec, notices: Vec::new() });
+            settings.push(Setting { needs: memory, number, values: combination.values, spec, notices: Vec::new() });
             continue;
         }
         let reason = &rules.problems()[0];
-        let because = format!("{}: {}", reason.path, reason.message);
+        let description = format!("{}: {}", reason.path, reason.message);
         if !combination.values.is_empty() {
             cx.notice_of_kind(
                 NoticeKind::Skipped,
-                &format!("skipped {}: {because}", sweep::describe(&combination.values)),
+                &format!("skipped {}: {description}", sweep::describe(&combination.values)),
             );
         }
         let problems = rules.take_problems();
-        match &mut common {
-            Some(common) => common.retain(|problem| problems.contains(problem)),
-            None => common = Some(problems.clone()),
+        match &mut common_violations {
+            Some(common_violations) => common_violations.retain(|problem| problems.contains(problem)),
+            None => common_violations = Some(problems.clone()),
         }
         for problem in problems {
-            broken.error_at(problem.path, &problem.origin, problem.message);
+            all_violations.error_at(problem.path, &problem.origin, problem.message);
         }
-        skipped.push(Skipped { values: combination.values, because });
+        skipped.push(Skipped { values: combination.values, because: description });
     }
     if settings.is_empty() {
-        // Errors common to all combinations are reported in preference, since an error of only some points would merely
-        // skip them.
-        let reasons = common.filter(|common| !common.is_empty()).unwrap_or_else(|| broken.take_problems());
+        // Prefer the errors common to all combinations: an error that affects only some points would merely skip them.
+        let reasons = common_violations
+            .filter(|common_violations| !common_violations.is_empty())
+            .unwrap_or_else(|| all_violations.take_problems());
         for problem in reasons {
             cx.error_at(problem.path, &problem.origin, problem.message);
         }
@@ -595,8 +600,8 @@ fn expand(
     if undecodable.has_any() {
         return None;
     }
-    if let Some(replaced) = replaced {
-        replaced.add_notices(cx);
+    if let Some(shadowed) = shadowed {
+        shadowed.add_notices(cx);
     }
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
@@ -604,22 +609,22 @@ fn expand(
     Some(Expanded { settings, notices, skipped })
 }
 
-/// Reads the files of a valid setting, and fills in the defaults that depend on other fields. Returns its memory needs.
+/// Reads the data files of a valid setting and fills in derived defaults. Returns the setting's memory estimate.
 fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
     spec.assume_default_delays(tree);
     if paths::get(tree, "measure.bucket").is_none() {
         spec.measure.bucket = memory_estimate::bucket(spec);
     }
     files.read(spec, tree, source, cx);
-    // Traces bring clients of their own.
+    // Traces add their own clients.
     rules::check_sessions(spec, tree, cx);
     if cx.is_empty() {
         spec.derive_peer_timeout(files);
     }
-    let (bytes, path, what) = memory_estimate::estimate_with(&build::sample::simulated(spec, files), files);
-    let mut said = errors_of(source);
-    said.error_in(tree, &path, Needs::message(bytes, &what));
-    Needs { bytes, said: said.to_string() }
+    let (bytes, path, description) = memory_estimate::estimate_with(&build::sample::simulated(spec, files), files);
+    let mut errors = errors_of(source);
+    errors.error_in(tree, &path, Needs::message(bytes, &description));
+    Needs { bytes, said: errors.to_string() }
 }
 
 /// Moves the notices that all settings share to the scenario, so that they are reported once.
@@ -634,14 +639,14 @@ fn lift_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
     }
 }
 
-/// Making the schema takes longer than reading most scenarios, and `shrink` reads thousands.
+/// Returns the cached schema. Building it takes longer than loading most scenarios, and `shrink` loads thousands.
 #[expect(clippy::disallowed_types, reason = "it is a constant, not state")]
 fn shared_schema() -> Arc<Json> {
     static SCHEMA: std::sync::LazyLock<Arc<Json>> = std::sync::LazyLock::new(|| Arc::new(schema()));
     SCHEMA.clone()
 }
 
-/// The JSON Schema (draft 2020-12) of a scenario file.
+/// Returns the JSON Schema (draft 2020-12) for scenario files.
 pub fn schema() -> Json {
     let mut defs = Definitions::default();
     let root = Spec::schema(&mut defs);
@@ -649,8 +654,9 @@ pub fn schema() -> Json {
     // Listing these names lets editors complete and check fields that are plain strings in the Rust types. Metrics with
     // parentheses have unboundedly many names, and coverage points are too numerous.
     let metrics: Vec<String> = metrics::paths().into_iter().filter(|name| !name.contains('(')).collect();
-    for of in ["Expectation", "Versus"] {
-        defs[of]["properties"]["metric"]["anyOf"] = json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);
+    for definition in ["Expectation", "Versus"] {
+        defs[definition]["properties"]["metric"]["anyOf"] =
+            json!([{ "enum": metrics }, { "pattern": "\\(|^marks\\." }]);
     }
     let properties = Property::ALL.iter().map(|property| property.name()).chain(["all"]);
     defs["Expectation"]["properties"]["property"]["enum"] = properties.collect();

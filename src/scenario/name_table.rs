@@ -1,11 +1,11 @@
-//! The names of a scenario's nodes, racks, regions and clients.
+//! Resolves the names of a scenario's nodes, racks, regions and clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::{Name, Select, Selector};
 use super::spec::{Action, Cluster, Failures, NodeEntry, NodeSpec, Nodes, Spec};
 
-/// A node of the scenario, member or spare.
+/// A node of the scenario: an initial member or a spare.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeInfo {
     /// The node's name.
@@ -16,30 +16,30 @@ pub struct NodeInfo {
     pub rack: String,
     /// The node's capacity. A node of capacity 0 holds no data and only coordinates.
     pub capacity: f64,
-    /// Whether it is a member from the start.
+    /// Whether the node is an initial member.
     pub member: bool,
 }
 
 /// All nodes, regions, racks and clients that a name can refer to.
 #[derive(Clone, Debug, Default)]
 pub struct NameTable {
-    /// Nodes in the order of their numbers.
+    /// The nodes, by index.
     pub nodes: Vec<NodeInfo>,
-    /// Regions.
+    /// The region names.
     pub regions: Vec<String>,
-    /// Racks, each with its region.
+    /// The rack names, each with its region.
     pub racks: Vec<(String, String)>,
-    /// Groups of clients.
+    /// The names of the client groups.
     pub groups: Vec<String>,
-    /// Scripted clients, sorted.
+    /// The names of the scripted clients, sorted.
     pub scripted: Vec<String>,
     /// Inconsistencies among the names, each as a path and a reason.
     pub conflicts: Vec<(String, String)>,
-    /// Whether a step changes the number of copies.
+    /// Whether a script step changes the replication factor.
     pub(super) replicates: bool,
 }
 
-/// The most nodes that a run supports.
+/// The maximum number of nodes in a run.
 pub const MAX_NODES: u64 = 100_000;
 
 impl NameTable {
@@ -59,13 +59,13 @@ impl NameTable {
         let entries: Vec<(String, NodeSpec)> = entries.into_iter().chain(spares).collect();
 
         name_table.regions = cluster.regions.iter().map(|name| name.to_string()).collect();
-        let named: Vec<&Name> = entries.iter().filter_map(|(_, node)| node.region.as_ref()).collect();
-        // A file that names regions at its nodes need not list them as well.
-        if name_table.regions == ["local"] && !named.is_empty() {
+        let node_regions: Vec<&Name> = entries.iter().filter_map(|(_, node)| node.region.as_ref()).collect();
+        // Regions that are assigned to nodes need not also be listed in `cluster.regions`.
+        if name_table.regions == ["local"] && !node_regions.is_empty() {
             if entries.iter().all(|(_, node)| node.region.is_some()) {
                 name_table.regions.clear();
             }
-            for name in &named {
+            for name in &node_regions {
                 if !name_table.regions.contains(&name.0) {
                     name_table.regions.push(name.to_string());
                 }
@@ -74,23 +74,25 @@ impl NameTable {
         let region_count = name_table.regions.len().max(1);
         let rack_count = cluster.racks.map_or(region_count, |racks| racks.min(MAX_NODES as u32) as usize);
         // Racks that nodes name explicitly keep their names. Other racks get the next free name.
-        let mut named: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        let mut rack_regions: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (_, node) in &entries {
             if let (Some(rack), Some(region)) = (&node.rack, &node.region) {
-                named.entry(rack).or_default().insert(region);
+                rack_regions.entry(rack).or_default().insert(region);
             }
         }
         let mut names = (1..).map(|number| format!("r{number}"));
-        let mut free = |region: &str| {
-            names.find(|name| named.get(name.as_str()).is_none_or(|regions| regions.iter().all(|of| *of == region)))
+        let mut next_free_name = |region: &str| {
+            names.find(|name| {
+                rack_regions.get(name.as_str()).is_none_or(|regions| regions.iter().all(|other| *other == region))
+            })
         };
         name_table.racks = (0..rack_count)
             .filter_map(|rack| name_table.regions.get(rack % region_count))
-            .filter_map(|region| Some((free(region)?, region.clone())))
+            .filter_map(|region| Some((next_free_name(region)?, region.clone())))
             .collect();
-        let mut in_region = BTreeMap::new();
-        for (number, (path, node)) in entries.iter().enumerate() {
-            let (region, rack) = name_table.region_and_rack(number, path, node, &mut in_region);
+        let mut region_counts = BTreeMap::new();
+        for (index, (path, node)) in entries.iter().enumerate() {
+            let (region, rack) = name_table.region_and_rack(index, path, node, &mut region_counts);
             name_table.nodes.push(NodeInfo {
                 name: node.name.to_string(),
                 region,
@@ -103,7 +105,7 @@ impl NameTable {
         name_table.with_script_of(spec)
     }
 
-    /// Replaces all that depends on the script.
+    /// Recomputes the fields that depend on the script.
     pub(crate) fn with_script_of(mut self, spec: &Spec) -> NameTable {
         self.replicates = false;
         self.scripted.clear();
@@ -118,16 +120,16 @@ impl NameTable {
         self
     }
 
-    /// The region and rack of a node: those that it names, or else assigned round robin.
+    /// Returns a node's region and rack. Those that it does not specify are assigned round robin.
     fn region_and_rack(
         &mut self,
-        number: usize,
+        index: usize,
         path: &str,
         node: &NodeSpec,
-        in_region: &mut BTreeMap<String, usize>,
+        region_counts: &mut BTreeMap<String, usize>,
     ) -> (String, String) {
-        let dealt = |name_table: &NameTable| {
-            name_table.racks.get(number % name_table.racks.len().max(1)).cloned().unwrap_or_default()
+        let round_robin = |name_table: &NameTable| {
+            name_table.racks.get(index % name_table.racks.len().max(1)).cloned().unwrap_or_default()
         };
         let region = node.region.as_ref().map(|region| region.to_string());
         if let Some(region) = region.as_ref().filter(|region| !self.regions.contains(region)) {
@@ -137,33 +139,36 @@ impl NameTable {
         }
         match (&node.rack, region) {
             (None, None) => {
-                let (rack, region) = dealt(self);
+                let (rack, region) = round_robin(self);
                 (region, rack)
             }
             (None, Some(region)) => {
-                let there: Vec<&String> =
-                    self.racks.iter().filter(|(_, of)| *of == region).map(|(rack, _)| rack).collect();
-                let before = in_region.entry(region.clone()).or_default();
-                let rack = there.get(*before % there.len().max(1)).map(|rack| rack.to_string()).unwrap_or_default();
-                *before += 1;
+                let region_racks: Vec<&String> =
+                    self.racks.iter().filter(|(_, rack_region)| *rack_region == region).map(|(rack, _)| rack).collect();
+                let assigned = region_counts.entry(region.clone()).or_default();
+                let rack = region_racks
+                    .get(*assigned % region_racks.len().max(1))
+                    .map(|rack| rack.to_string())
+                    .unwrap_or_default();
+                *assigned += 1;
                 (region, rack)
             }
             (Some(rack), region) => {
-                let is_it = |(name, of): &&(String, String)| {
-                    *name == rack.0 && region.as_ref().is_none_or(|region| region == of)
+                let is_match = |(name, rack_region): &&(String, String)| {
+                    *name == rack.0 && region.as_ref().is_none_or(|region| region == rack_region)
                 };
-                if let Some((_, region)) = self.racks.iter().find(is_it) {
+                if let Some((_, region)) = self.racks.iter().find(is_match) {
                     return (region.clone(), rack.to_string());
                 }
-                let region = region.unwrap_or_else(|| dealt(self).1);
+                let region = region.unwrap_or_else(|| round_robin(self).1);
                 self.racks.push((rack.to_string(), region.clone()));
                 (region, rack.to_string())
             }
         }
     }
 
-    /// The scenario with its nodes listed explicitly under their current names. Racks and regions are written only if
-    /// there are several.
+    /// Returns the scenario with its nodes listed explicitly under their current names. Racks and regions are written
+    /// only if there are several.
     pub fn listed(&self, spec: &Spec) -> Spec {
         let nodes = self.nodes.iter().map(|node| {
             NodeEntry(NodeSpec {
@@ -177,12 +182,12 @@ impl NameTable {
         Spec { cluster: Cluster { nodes, spares: 0, ..spec.cluster.clone() }, ..spec.clone() }
     }
 
-    /// The node of a name.
+    /// Returns the index of the node called `name`.
     pub fn node(&self, name: &str) -> Option<usize> {
         self.nodes.iter().position(|node| node.name == name)
     }
 
-    /// `region` or `rack`, if one has this name.
+    /// Returns the selector prefix `region` or `rack` if a region or rack has this name.
     pub(super) fn place_prefix(&self, name: &str) -> Option<&'static str> {
         if self.regions.iter().any(|region| region == name) {
             Some("region")
@@ -191,12 +196,12 @@ impl NameTable {
         }
     }
 
-    /// The number of a scripted client.
+    /// Returns the index of a scripted client.
     pub(super) fn scripted_number(&self, name: &str) -> Option<usize> {
-        self.scripted.binary_search_by(|known| known.as_str().cmp(name)).ok()
+        self.scripted.binary_search_by(|client| client.as_str().cmp(name)).ok()
     }
 
-    /// Two nodes, if they differ in rack or region.
+    /// Returns both nodes if they exist and differ in rack or region.
     pub(crate) fn in_different_racks(&self, left: &str, right: &str) -> Option<[&NodeInfo; 2]> {
         let [left, right] = [&self.nodes[self.node(left)?], &self.nodes[self.node(right)?]];
         if (&left.rack, &left.region) == (&right.rack, &right.region) {
@@ -205,33 +210,33 @@ impl NameTable {
         Some([left, right])
     }
 
-    /// Names of all nodes.
+    /// Iterates over the names of all nodes.
     pub fn node_names(&self) -> impl Iterator<Item = &str> + Clone {
         self.nodes.iter().map(|node| node.name.as_str())
     }
 
-    /// How many members hold data at the start.
+    /// Returns the number of initial members that store data.
     pub fn holders(&self) -> usize {
         self.nodes.iter().filter(|node| node.member && node.capacity > 0.0).count()
     }
 
-    /// The number of members in a region that hold data at the start.
+    /// Returns the number of initial members in `region` that store data.
     pub(crate) fn holders_in(&self, region: &str) -> usize {
         self.nodes.iter().filter(|node| node.member && node.capacity > 0.0 && node.region == region).count()
     }
 
-    /// The nodes that a selector selects; `None` if they depend on a random choice or on the ring.
+    /// Returns the indices of the selected nodes, or `None` if they depend on a random choice or on the ring.
     pub fn nodes_of(&self, selector: &Selector) -> Option<BTreeSet<usize>> {
         let mut selected = BTreeSet::new();
         for part in &selector.0 {
-            let there = |test: &dyn Fn(&NodeInfo) -> bool| {
-                (0..self.nodes.len()).filter(|at| test(&self.nodes[*at])).collect::<Vec<_>>()
+            let matching = |predicate: &dyn Fn(&NodeInfo) -> bool| {
+                (0..self.nodes.len()).filter(|index| predicate(&self.nodes[*index])).collect::<Vec<_>>()
             };
             selected.extend(match part {
                 Select::Node(name) => self.node(name).into_iter().collect(),
                 Select::All => (0..self.nodes.len()).collect(),
-                Select::Rack(name) => there(&|node| node.rack == name.0),
-                Select::Region(name) => there(&|node| node.region == name.0),
+                Select::Rack(name) => matching(&|node| node.rack == name.0),
+                Select::Region(name) => matching(&|node| node.region == name.0),
                 Select::Client(_) | Select::Clients => Vec::new(),
                 Select::Replicas(_) | Select::Some(..) => return None,
             });
@@ -239,7 +244,7 @@ impl NameTable {
         Some(selected)
     }
 
-    /// The clients that a selector names: groups and scripted clients.
+    /// Returns the names of the selected client groups and scripted clients.
     pub fn clients_of<'a>(&'a self, selector: &'a Selector) -> BTreeSet<&'a str> {
         let mut selected = BTreeSet::new();
         for part in &selector.0 {
@@ -259,7 +264,7 @@ fn plain(name: String, member: bool) -> NodeSpec {
     NodeSpec { member, ..NodeSpec::new(Name(name)) }
 }
 
-/// The nodes of one entry, each with the path of the entry.
+/// Expands a node entry into `count` nodes, each with the path of the entry.
 fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
     let path = format!("cluster.nodes.{}", node.name);
     match node.count {
@@ -272,19 +277,21 @@ fn expand(node: &NodeSpec) -> Vec<(String, NodeSpec)> {
     }
 }
 
-/// The number of the first step of each name.
+/// Maps each step name to the index of the first step that has it.
 pub(super) fn step_numbers(spec: &Spec) -> BTreeMap<&str, usize> {
-    let mut numbers = BTreeMap::new();
-    for (number, name) in spec.script.iter().enumerate().filter_map(|(at, step)| Some((at, step.name.as_deref()?))) {
-        numbers.entry(name).or_insert(number);
+    let mut indices = BTreeMap::new();
+    for (index, name) in
+        spec.script.iter().enumerate().filter_map(|(position, step)| Some((position, step.name.as_deref()?)))
+    {
+        indices.entry(name).or_insert(index);
     }
-    numbers
+    indices
 }
 
-/// Whether `test` holds for an action of the script, or for an action that `failures` may generate.
-pub fn any_action(spec: &Spec, test: impl Fn(&Action) -> bool) -> bool {
-    spec.script.iter().any(|step| test(&step.action))
-        || spec.failures.iter().flat_map(Failures::actions).any(|action| test(&action))
+/// Returns whether `predicate` holds for any action in the script, or any action that `failures` may generate.
+pub fn any_action(spec: &Spec, predicate: impl Fn(&Action) -> bool) -> bool {
+    spec.script.iter().any(|step| predicate(&step.action))
+        || spec.failures.iter().flat_map(Failures::actions).any(|action| predicate(&action))
 }
 
 #[cfg(test)]
@@ -338,7 +345,7 @@ mod tests {
             let parts = parts.iter().map(|part| super::super::names::parse_select(part).expect("a selector")).collect();
             name_table
                 .nodes_of(&Selector(parts))
-                .map(|nodes| nodes.into_iter().map(|at| name_table.nodes[at].name.as_str()).collect::<Vec<_>>())
+                .map(|nodes| nodes.into_iter().map(|index| name_table.nodes[index].name.as_str()).collect::<Vec<_>>())
         };
         assert_eq!(nodes(&["rack:cold", "A", "C1"]), Some(vec!["A", "C1", "C2"]));
         assert_eq!(nodes(&["1 of all"]), None, "chance decides");

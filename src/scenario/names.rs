@@ -1,4 +1,4 @@
-//! Names, and selectors of nodes and clients by name.
+//! Validated names, and selectors that refer to nodes and clients.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -10,7 +10,7 @@ use super::decode::{Decode, Definitions, from_text, wrong};
 use super::errors::Errors;
 use super::json::{Node, Value};
 
-/// A letter, then letters, digits, `_`, `-`; at most 64 characters.
+/// An identifier of at most 64 characters: a letter followed by letters, digits, `_` and `-`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name(pub String);
 
@@ -35,14 +35,14 @@ impl fmt::Display for Name {
 
 /// Parses a name, or returns why it is invalid.
 pub fn parse_name(text: &str) -> Result<Name, String> {
-    let valid = text.starts_with(|c: char| c.is_ascii_alphabetic())
+    let is_valid = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-')
         && text.len() <= 64;
-    if valid {
+    if is_valid {
         return Ok(Name(text.to_string()));
     }
-    let shown: String = text.chars().take(80).collect();
-    Err(format!("not a name (got {shown:?}, allowed a letter, then letters, digits, _ and -, at most 64)"))
+    let truncated: String = text.chars().take(80).collect();
+    Err(format!("not a name (got {truncated:?}, allowed a letter, then letters, digits, _ and -, at most 64)"))
 }
 
 impl Decode for Name {
@@ -57,54 +57,54 @@ impl Decode for Name {
     }
 }
 
-/// Which nodes or clients: the union of what its parts select.
+/// A set of nodes or clients: the union of its terms.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Selector(pub Vec<Select>);
 
-/// A part of a selector.
+/// One term of a selector.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Select {
-    /// `n3`: the node of that name.
+    /// `n3`: the node with that name.
     Node(Name),
     /// `all`: every node, spares included.
     All,
-    /// `rack:r1`: the nodes there; in cuts and links also the clients.
+    /// `rack:r1`: the nodes in that rack. In `cut` and `link`, also the clients there.
     Rack(Name),
-    /// `region:east`: the nodes there; in cuts and links also the clients.
+    /// `region:east`: the nodes in that region. In `cut` and `link`, also the clients there.
     Region(Name),
-    /// `replicas:K`: the first N of the preference list of the key at the start.
+    /// `replicas:K`: the first N nodes in the key's initial preference list.
     Replicas(String),
-    /// `client:alice`: a group of clients or a scripted client.
+    /// `client:alice`: a client group or a scripted client.
     Client(Name),
-    /// `clients`: all of them.
+    /// `clients`: all clients.
     Clients,
     /// `2 of rack:r1`: this many nodes of the inner selector, chosen at random from the seed.
     Some(u32, Box<Select>),
 }
 
-/// How deeply `2 of …` may nest.
+/// The maximum nesting depth of `2 of …`.
 const MAX_DRAWS: usize = 16;
 
-/// Parses one part of a selector, or returns why it is invalid.
+/// Parses one term of a selector, or returns why it is invalid.
 pub fn parse_select(text: &str) -> Result<Select, String> {
-    let named = |rest: &str| parse_name(rest).map_err(|message| format!("{message} in the selector {text:?}"));
+    let to_name = |rest: &str| parse_name(rest).map_err(|message| format!("{message} in the selector {text:?}"));
     if text.matches(" of ").nth(MAX_DRAWS).is_some() {
         return Err(format!("a selector has `of` at most {MAX_DRAWS} times"));
     }
-    if let Some((count, of)) = text.split_once(" of ") {
+    if let Some((count, inner)) = text.split_once(" of ") {
         let count = count.trim().parse::<u32>().ok().filter(|count| *count > 0);
         let Some(count) = count else {
             return Err(format!(
                 "not a selector (got {text:?}, allowed a count ≥ 1 before `of`, like \"2 of rack:r1\")"
             ));
         };
-        return Ok(Select::Some(count, Box::new(parse_select(of.trim())?)));
+        return Ok(Select::Some(count, Box::new(parse_select(inner.trim())?)));
     }
     let kind = text.split_once(':').map(|(kind, rest)| (kind.to_ascii_lowercase(), rest));
     Ok(match kind.as_ref().map(|(kind, rest)| (kind.as_str(), *rest)) {
-        Some(("rack", rest)) => Select::Rack(named(rest)?),
-        Some(("region", rest)) => Select::Region(named(rest)?),
-        Some(("client", rest)) => Select::Client(named(rest)?),
+        Some(("rack", rest)) => Select::Rack(to_name(rest)?),
+        Some(("region", rest)) => Select::Region(to_name(rest)?),
+        Some(("client", rest)) => Select::Client(to_name(rest)?),
         Some(("replicas", rest)) if !rest.is_empty() => Select::Replicas(rest.to_string()),
         Some((kind, _)) => {
             let hint = super::errors::suggestion(kind, ["rack", "region", "replicas", "client"]);
@@ -113,7 +113,7 @@ pub fn parse_select(text: &str) -> Result<Select, String> {
         None => match text {
             "all" => Select::All,
             "clients" => Select::Clients,
-            name => Select::Node(named(name)?),
+            name => Select::Node(to_name(name)?),
         },
     })
 }
@@ -128,7 +128,7 @@ impl fmt::Display for Select {
             Select::Replicas(key) => write!(f, "replicas:{key}"),
             Select::Client(name) => write!(f, "client:{name}"),
             Select::Clients => write!(f, "clients"),
-            Select::Some(count, of) => write!(f, "{count} of {of}"),
+            Select::Some(count, inner) => write!(f, "{count} of {inner}"),
         }
     }
 }

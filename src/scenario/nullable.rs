@@ -1,10 +1,10 @@
-//! Adds `null` to the JSON Schema wherever the program takes it for a value that is left out.
+//! Builds the published JSON Schema, which allows `null` wherever the decoder treats it as an omitted value.
 //!
-//! Only editors and validators need this. Code that walks the schema uses the one without it.
+//! Only editors and validators need this. Code that walks the schema uses the version without `null`.
 
 use serde_json::{Map, Value as Json, json};
 
-/// The schema for editors.
+/// Returns the schema for editors and validators.
 pub(crate) fn published_schema() -> Json {
     let mut schema = super::schema();
     super::short_forms::add_to_schema(&mut schema["$defs"]);
@@ -14,15 +14,16 @@ pub(crate) fn published_schema() -> Json {
             allow_nulls(definition, &[]);
         }
     }
-    // A file that extends another may leave these to its base.
-    let mut take =
+    // A file with `extends` may inherit the required fields from its base.
+    let mut take_required =
         |name: &str| schema["$defs"][name].as_object_mut().and_then(|keywords| keywords.shift_remove("required"));
-    let whole = json!({ "required": take("Spec"), "properties": { "cluster": { "required": take("Cluster") } } });
-    schema["$defs"]["Spec"]["anyOf"] = json!([whole, { "required": ["extends"] }]);
+    let standalone = json!({ "required": take_required("Spec"), "properties": { "cluster": { "required": take_required("Cluster") } } });
+    schema["$defs"]["Spec"]["anyOf"] = json!([standalone, { "required": ["extends"] }]);
     schema
 }
 
-/// `bare` are the forms of the surrounding choice whose fields may all be left out.
+/// Recursively allows `null` for optional values. `bare` lists the variants of the enclosing choice whose fields are
+/// all optional.
 fn allow_nulls(schema: &mut Json, bare: &[Json]) {
     let Json::Object(keywords) = schema else { return };
     let required = keywords.get("required").and_then(Json::as_array).cloned().unwrap_or_default();
@@ -37,9 +38,9 @@ fn allow_nulls(schema: &mut Json, bare: &[Json]) {
                     }
                 }
             }
-            ("items" | "additionalProperties", member @ Json::Object(_)) => {
-                allow_nulls(member, &[]);
-                or_null(member);
+            ("items" | "additionalProperties", item @ Json::Object(_)) => {
+                allow_nulls(item, &[]);
+                or_null(item);
             }
             ("oneOf", Json::Array(cases)) => {
                 let bare: Vec<Json> =
@@ -54,7 +55,7 @@ fn allow_nulls(schema: &mut Json, bare: &[Json]) {
     }
 }
 
-/// The description and the default stay outside, where editors look for them.
+/// Wraps `schema` to also accept `null`. The description and default stay outside, where editors look for them.
 fn or_null(schema: &mut Json) {
     let Json::Object(keywords) = schema.take() else { return };
     let (mut outer, inner): (Map<_, _>, Map<_, _>) =
@@ -63,7 +64,7 @@ fn or_null(schema: &mut Json) {
     *schema = Json::Object(outer);
 }
 
-/// In a group of fields of which one is given, a field that is `null` is not given.
+/// Makes a `null` field count as absent in a group of mutually exclusive fields.
 fn ignore_nulls(group: &mut Json) {
     match group {
         Json::Array(cases) => cases.iter_mut().for_each(ignore_nulls),

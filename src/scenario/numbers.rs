@@ -1,4 +1,4 @@
-//! Numbers and their grammars: factors, fractions, counts, seeds.
+//! Parses and decodes unitless numbers: factors, fractions, counts and seeds.
 
 use serde_json::{Value as Json, json};
 
@@ -10,51 +10,51 @@ use super::quantity::{self, ParseContext, QuantityError};
 
 const PERCENTAGE: &str = "^[0-9]+(\\.[0-9]+)? ?%$";
 
-/// A number ≥ 0 in any spelling, or a percentage.
+/// Parses a non-negative number in any supported notation, or a percentage.
 pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
     let number = quantity::parse_number(text, ParseContext::default());
-    number.map(|number| number.to_f64()).map_err(|refusal| refusal.to_input_error(text, "number", "a number ≥ 0"))
+    number.map(|number| number.to_f64()).map_err(|error| error.to_input_error(text, "number", "a number ≥ 0"))
 }
 
-/// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`.
+/// Parses an integer in any supported notation: `1000000`, `1e6`, `1_000_000`, `20.0`.
 pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
     let count = quantity::parse_count(text, quantity::DecimalMark::Unknown);
-    count.map_err(|refusal| refusal.to_input_error(text, "count", "a whole number 0 … 2^64−1"))
+    count.map_err(|error| error.to_input_error(text, "count", "a whole number 0 … 2^64−1"))
 }
 
 /// Records an error for a value that should be a JSON number.
-fn refuse_text<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Option<T> {
+fn refuse_text<T>(node: &Node, cx: &mut Errors, problem: &str, allowed: &str) -> Option<T> {
     match node.as_text().map(|text| (text, quantity::parse_number(text, ParseContext::default()))) {
         Some((text, Err(QuantityError::Ambiguous([left, right])))) => {
             cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {left} or {right}"))
         }
-        Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, what, &format!("{allowed}, without quotes")),
-        _ => wrong(node, cx, what, allowed),
+        Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, problem, &format!("{allowed}, without quotes")),
+        _ => wrong(node, cx, problem, allowed),
     }
 }
 
-/// A number or a percentage as a float, refusing what is not finite or negative.
+/// Decodes a number or percentage. Rejects negative and non-finite values.
 fn number(node: &Node, cx: &mut Errors, allowed: &str) -> Option<f64> {
     let Value::Number(text) = &node.value else {
         let percentage = node.as_text().filter(|text| text.contains('%')).and_then(|text| parse_number(text).ok());
         return percentage.or_else(|| refuse_text(node, cx, "not a number", allowed));
     };
-    let mut refuse = |what: &str| cx.refuse(&node.origin, format!("{what} (got {text}, allowed {allowed})"));
+    let mut reject = |problem: &str| cx.refuse(&node.origin, format!("{problem} (got {text}, allowed {allowed})"));
     match text.parse::<f64>() {
-        Ok(value) if !value.is_finite() => refuse("too large"),
-        Ok(value) if value.is_sign_negative() => refuse("no sign is allowed"),
+        Ok(value) if !value.is_finite() => reject("too large"),
+        Ok(value) if value.is_sign_negative() => reject("no sign is allowed"),
         Ok(value) => Some(value),
         Err(_) => wrong(node, cx, "not a number", allowed),
     }
 }
 
-/// A number ≥ 0: a factor, a weight.
+/// A non-negative number, such as a factor or a weight.
 impl Decode for f64 {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         number(node, cx, "a number ≥ 0")
     }
     fn encode(&self) -> Json {
-        // A whole number has no point.
+        // Write integers without a decimal point.
         if self.fract() == 0.0 && *self < 1e15 { json!(*self as u64) } else { json!(self) }
     }
     fn schema(_: &mut Definitions) -> Json {
@@ -140,17 +140,17 @@ impl Decode for u64 {
     }
 }
 
-/// A seed: a number, or a text `0x…`.
+/// A random seed, written as a number or a hexadecimal string `0x…`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Seed(pub u64);
 
-/// The seed that a text spells: decimal, or `0x` and hexadecimal digits.
+/// Parses a decimal seed, or a hexadecimal one with the prefix `0x`.
 pub fn parse_seed(text: &str) -> Result<u64, String> {
     let value = match text.trim().strip_prefix("0x").or_else(|| text.trim().strip_prefix("0X")) {
         Some(digits) if digits.starts_with('+') => None,
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
         None => match quantity::parse_number(text, ParseContext::default()) {
-            Err(refusal @ QuantityError::Ambiguous(_)) => return Err(refusal.to_input_error(text, "seed", "").into()),
+            Err(error @ QuantityError::Ambiguous(_)) => return Err(error.to_input_error(text, "seed", "").into()),
             _ => parse_count(text).ok(),
         },
     };
@@ -177,12 +177,12 @@ impl Decode for Seed {
 pub enum Seeds {
     /// A number of consecutive seeds, starting at the scenario's `seed`.
     Count(u64),
-    /// From the first to the last, both included.
+    /// The first and last seed, inclusive.
     Range(u64, u64),
 }
 
 impl Seeds {
-    /// The first and the last seed. `base` is the scenario's seed, at which a count starts.
+    /// Returns the first and last seed. `base` is the scenario's seed, at which a count starts.
     pub fn bounds(self, base: u64) -> (u64, u64) {
         match self {
             Seeds::Count(count) => (base, base.saturating_add(count.saturating_sub(1))),
@@ -190,7 +190,7 @@ impl Seeds {
         }
     }
 
-    /// The number of seeds.
+    /// Returns the number of seeds.
     pub fn count(self) -> u64 {
         match self {
             Seeds::Count(count) => count,
@@ -199,9 +199,9 @@ impl Seeds {
     }
 }
 
-/// The seeds that a text spells: a count, `first..last` or `first-last`.
+/// Parses a count, or a range written as `first..last` or `first-last`.
 pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
-    // The hyphens of `-3` and `10e-1` are signs.
+    // The hyphens in `-3` and `10e-1` are signs, not range separators.
     let hyphenated = text.split_once('-').filter(|(first, _)| parse_seed(first).is_ok());
     let Some((first, last)) = text.split_once("..").or(hyphenated) else {
         return match parse_seed(text)? {

@@ -1,61 +1,61 @@
-//! Finds what a path names, in a scenario or in the schema.
+//! Looks up dotted paths in a scenario tree or in the schema.
 
 use serde_json::Value as Json;
 
 use super::json::{Node, Value, child, member};
 
-/// The value at a path.
+/// Returns the value at `path`.
 pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
     path.split('.').try_fold(tree, child)
 }
 
-/// A path with numbers for the members of lists and with the form that `*` stands for, so that two paths can be compared.
+/// Canonicalizes a path for comparison: list items are addressed by index, and `*` becomes the variant that it matches.
 pub(super) fn canonical(tree: &Node, path: &str) -> String {
     let mut node = Some(tree);
-    let steps = path.split('.').map(|step| {
+    let segments = path.split('.').map(|segment| {
         let found = match node.map(|node| &node.value) {
-            Some(Value::List(list)) => member(list, step).map(|number| number.to_string()),
-            Some(Value::Map(entries)) if step == "*" && entries.len() == 1 => Some(entries[0].name.clone()),
+            Some(Value::List(list)) => member(list, segment).map(|index| index.to_string()),
+            Some(Value::Map(entries)) if segment == "*" && entries.len() == 1 => Some(entries[0].name.clone()),
             _ => None,
         };
-        node = node.and_then(|node| child(node, step));
-        found.unwrap_or_else(|| step.into())
+        node = node.and_then(|node| child(node, segment));
+        found.unwrap_or_else(|| segment.into())
     });
-    steps.collect::<Vec<_>>().join(".")
+    segments.collect::<Vec<_>>().join(".")
 }
 
-/// The default that the schema gives the field at a path.
-pub(super) fn default_at<'a>(schema: &'a Json, steps: &[&str]) -> Option<&'a Json> {
-    let mut here = schema;
-    for (at, step) in steps.iter().enumerate() {
-        let field = field_of(schema, here, step, 0)?;
-        if at + 1 == steps.len() {
+/// Returns the schema's default for the field at a path.
+pub(super) fn default_at<'a>(schema: &'a Json, segments: &[&str]) -> Option<&'a Json> {
+    let mut current = schema;
+    for (index, segment) in segments.iter().enumerate() {
+        let field = field_of(schema, current, segment, 0)?;
+        if index + 1 == segments.len() {
             return field.get("default");
         }
-        here = field;
+        current = field;
     }
     None
 }
 
-/// Whether the schema has a field at a path.
+/// Returns whether the schema has a field at `path`.
 pub(super) fn is_field(schema: &Json, path: &str) -> bool {
-    path.split('.').try_fold(schema, |here, step| field_of(schema, here, step, 0)).is_some()
+    path.split('.').try_fold(schema, |current, segment| field_of(schema, current, segment, 0)).is_some()
 }
 
-fn field_of<'a>(root: &'a Json, here: &'a Json, step: &str, depth: u32) -> Option<&'a Json> {
+fn field_of<'a>(root: &'a Json, current: &'a Json, segment: &str, depth: u32) -> Option<&'a Json> {
     if depth > 8 {
         return None;
     }
-    if let Some(name) = here.get("$ref").and_then(Json::as_str).and_then(|name| name.strip_prefix("#/$defs/")) {
-        return field_of(root, root.get("$defs")?.get(name)?, step, depth + 1);
+    if let Some(name) = current.get("$ref").and_then(Json::as_str).and_then(|name| name.strip_prefix("#/$defs/")) {
+        return field_of(root, root.get("$defs")?.get(name)?, segment, depth + 1);
     }
-    let property = here.get("properties").and_then(|properties| properties.get(step));
-    let case = || here.get("oneOf")?.as_array()?.iter().find_map(|case| field_of(root, case, step, depth + 1));
-    let member = || here.get("items");
-    property.or_else(case).or_else(member)
+    let property = current.get("properties").and_then(|properties| properties.get(segment));
+    let case = || current.get("oneOf")?.as_array()?.iter().find_map(|case| field_of(root, case, segment, depth + 1));
+    let item = || current.get("items");
+    property.or_else(case).or_else(item)
 }
 
-/// The paths of all fields whose position does not depend on the scenario, including the fields of every variant.
+/// Returns the paths of all fields whose position does not depend on the scenario, including those of every variant.
 /// Fields inside lists, maps and distributions are excluded.
 pub fn fields(schema: &Json) -> Vec<String> {
     let mut found = Vec::new();
@@ -63,19 +63,19 @@ pub fn fields(schema: &Json) -> Vec<String> {
     found
 }
 
-fn push_fields(root: &Json, here: &Json, above: &str, depth: u32, found: &mut Vec<String>) {
-    if let Some(name) = here.get("$ref").and_then(Json::as_str).and_then(|name| name.strip_prefix("#/$defs/")) {
+fn push_fields(root: &Json, current: &Json, prefix: &str, depth: u32, found: &mut Vec<String>) {
+    if let Some(name) = current.get("$ref").and_then(Json::as_str).and_then(|name| name.strip_prefix("#/$defs/")) {
         if depth < 8 && !name.starts_with("DistSpec") {
-            push_fields(root, &root["$defs"][name], above, depth + 1, found);
+            push_fields(root, &root["$defs"][name], prefix, depth + 1, found);
         }
         return;
     }
-    for (name, field) in here.get("properties").and_then(Json::as_object).into_iter().flatten() {
-        let path = if above.is_empty() { name.clone() } else { format!("{above}.{name}") };
+    for (name, field) in current.get("properties").and_then(Json::as_object).into_iter().flatten() {
+        let path = if prefix.is_empty() { name.clone() } else { format!("{prefix}.{name}") };
         found.push(path.clone());
         push_fields(root, field, &path, depth, found);
     }
-    for case in here.get("oneOf").and_then(Json::as_array).into_iter().flatten() {
-        push_fields(root, case, above, depth, found);
+    for case in current.get("oneOf").and_then(Json::as_array).into_iter().flatten() {
+        push_fields(root, case, prefix, depth, found);
     }
 }

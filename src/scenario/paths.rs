@@ -1,8 +1,8 @@
-//! Paths into a scenario: `cluster.replication.r`, `script.p1.put.w`, `cluster.ring.*.per_node`.
+//! Sets values by dotted path, such as `cluster.replication.r`, `script.p1.put.w` or `cluster.ring.*.per_node`.
 //!
-//! A sweep and `--set` change the tree before it is decoded, so that an error in such a value names the axis or the
-//! option instead of a line. A path consists of field names and names of list members. Whether a field exists is
-//! checked later, in decoding.
+//! Sweeps and `--set` modify the tree before it is decoded, so an error in such a value names the axis or option
+//! instead of a line. A path consists of field names and names of list items. Whether a field exists is checked later,
+//! during decoding.
 
 use serde_json::Value as Json;
 
@@ -22,11 +22,11 @@ pub use crate::released::paths::*;
 
 pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
 
-/// Sets the value at a path; `null` removes it. `schema` describes the omitted fields along the path. The value's
-/// origin becomes "given", whatever `origins` said about the old value.
+/// Sets the value at `path`, where `null` removes it. `schema` describes the omitted fields along the path. The value's
+/// provenance becomes "given", regardless of the old value's entry in `origins`.
 ///
 /// # Errors
-/// A message that names the step at which the path cannot be followed.
+/// Returns a message that names the segment at which the path cannot be followed.
 pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
     Ok(set_as_given(tree, path, value, schema)?)
 }
@@ -38,69 +38,71 @@ pub(super) fn set_as_given(tree: &mut Node, path: &str, mut value: Node, schema:
     set_as_spelled(tree, &path, value, schema)
 }
 
-/// Sets the value at a path, and keeps the entry in `origins` of the value that is replaced.
+/// Sets the value at `path`, keeping the replaced value's entry in `origins`.
 pub(super) fn vary(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
     let path = respell_at(path, &mut value, schema);
     set_as_spelled(tree, &path, value, schema)
 }
 
-/// Sets the value at a path. Both must already be spelled as in the schema.
+/// Sets the value at `path`. Both must already be normalized.
 pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
-    let steps: Vec<&str> = path.split('.').collect();
-    if steps.iter().any(|step| step.is_empty()) {
+    let segments: Vec<&str> = path.split('.').collect();
+    if segments.iter().any(|segment| segment.is_empty()) {
         return Err(InputError::new(format!("not a path: {path:?}"))
             .allowed("field names with dots, like cluster.replication.r"));
     }
-    let of_store = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
-    // In version 1, `*` stands for the schema's default form even where a store has another.
+    let store_defaults = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
+    // In version 1, `*` matches the schema's default variant even if the store has a different one.
     let with_defaults =
-        if steps.contains(&"*") && version::is_second(tree) { Some(version::with_defaults(tree)) } else { None };
-    // A field that only the schema's default form has still chooses that form.
-    let has_rest = |form: &Node, at: usize| {
-        form.as_text()
-            .is_none_or(|form| is_field(schema, &[&steps[..at], &[form], &steps[at + 1..]].concat().join(".")))
+        if segments.contains(&"*") && version::is_second(tree) { Some(version::with_defaults(tree)) } else { None };
+    // A field that exists only in the schema's default variant still selects that variant.
+    let has_remaining_path = |form: &Node, index: usize| {
+        form.as_text().is_none_or(|form| {
+            is_field(schema, &[&segments[..index], &[form], &segments[index + 1..]].concat().join("."))
+        })
     };
     let mut node = &mut *tree;
-    for (at, step) in steps.iter().enumerate() {
-        let above = steps[..at].join(".");
+    for (index, segment) in segments.iter().enumerate() {
+        let parent = segments[..index].join(".");
         let origin = value.origin.clone();
         // A mechanism that the store enables stays enabled, whatever the schema's default is.
         if node.value == Value::Null
-            && *step != "*"
-            && steps[..at].iter().fold(of_store, |json, step| &json[step]).is_object()
+            && *segment != "*"
+            && segments[..index].iter().fold(store_defaults, |json, segment| &json[segment]).is_object()
         {
             *node = Node::empty_map(origin.clone());
         }
         if node.value == Value::Null
-            && *step == "*"
-            && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &above))
-            && has_rest(default, at)
+            && *segment == "*"
+            && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &parent))
+            && has_remaining_path(default, index)
         {
             *node = default.clone();
         }
-        expand_shorthand(node, step, &above, &origin, schema, &steps[..at])?;
-        let last = at + 1 == steps.len();
+        expand_shorthand(node, segment, &parent, &origin, schema, &segments[..index])?;
+        let is_last = index + 1 == segments.len();
         node = match &mut node.value {
             Value::Map(entries) => {
-                if *step == "*" && entries.len() != 1 {
-                    return Err(InputError::new(format!("`{above}` has no single form for `*`")));
+                if *segment == "*" && entries.len() != 1 {
+                    return Err(InputError::new(format!("`{parent}` has no single form for `*`")));
                 }
-                let position = entries.iter().position(|entry| *step == "*" || entry.name == *step);
+                let position = entries.iter().position(|entry| *segment == "*" || entry.name == *segment);
                 let position = position.unwrap_or_else(|| {
                     let node = Node::new(Value::Null, origin.clone());
-                    entries.push(Entry { name: step.to_string(), origin: origin.clone(), node });
+                    entries.push(Entry { name: segment.to_string(), origin: origin.clone(), node });
                     entries.len() - 1
                 });
-                if last {
+                if is_last {
                     entries[position].origin = origin;
                 }
                 &mut entries[position].node
             }
             Value::List(list) => {
-                let Some(position) = member(list, step) else {
-                    let names: Vec<String> = list.iter().enumerate().map(|(at, node)| list_name(at, node)).collect();
-                    let hint = suggestion(step, names.iter().map(String::as_str));
-                    return Err(InputError::new(format!("`{above}` has no member {step:?}{hint}")));
+                let Some(position) = member(list, segment) else {
+                    let names: Vec<String> =
+                        list.iter().enumerate().map(|(index, node)| list_name(index, node)).collect();
+                    let hint = suggestion(segment, names.iter().map(String::as_str));
+                    return Err(InputError::new(format!("`{parent}` has no member {segment:?}{hint}")));
                 };
                 &mut list[position]
             }
@@ -109,7 +111,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     }
     *node = value;
     if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos")
-        && steps == ["chaos", "faults"]
+        && segments == ["chaos", "faults"]
     {
         super::short_forms::expand_faults(chaos);
     }
@@ -117,55 +119,60 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     Ok(())
 }
 
-fn list_name(number: usize, node: &Node) -> String {
-    node.as_text().map_or_else(|| member_name(number, node), str::to_string)
+fn list_name(index: usize, node: &Node) -> String {
+    node.as_text().map_or_else(|| member_name(index, node), str::to_string)
 }
 
 /// Expands a shorthand (a bare name, `"on"`, or an omitted value) into an object whose fields can be set.
 fn expand_shorthand(
     node: &mut Node,
-    step: &str,
-    above: &str,
+    segment: &str,
+    parent: &str,
     origin: &Origin,
     schema: &Json,
-    steps: &[&str],
+    segments: &[&str],
 ) -> Result<(), InputError> {
     if node.value == Value::Null {
-        let default = default_at(schema, steps);
+        let default = default_at(schema, segments);
         match default {
             // `*` means the variant that is present, including one that is present only by default.
-            Some(default) if step == "*" => *node = Node::from_json(default, origin),
+            Some(default) if segment == "*" => *node = Node::from_json(default, origin),
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
-            _ if step == "*" => return Err(InputError::new(format!("`{above}` is not given, so `*` matches no form"))),
+            _ if segment == "*" => {
+                return Err(InputError::new(format!("`{parent}` is not given, so `*` matches no form")));
+            }
             _ => *node = Node::empty_map(origin.clone()),
         }
     }
     let Value::Text(text) = &node.value else {
         return match node.value {
             Value::Map(_) | Value::List(_) => Ok(()),
-            _ => Err(InputError::new(format!("`{above}` is {}, which has no fields", node.brief()))),
+            _ => Err(InputError::new(format!("`{parent}` is {}, which has no fields", node.brief()))),
         };
     };
     let text = text.clone();
     let origin = node.origin.clone();
     let fields = Node::empty_map(origin.clone());
-    let is_node = steps.len() == 3 && steps[..2] == ["cluster", "nodes"];
-    let is_form = |name: &&str| is_field(schema, &format!("{above}.{name}"));
+    let is_node = segments.len() == 3 && segments[..2] == ["cluster", "nodes"];
+    let is_form = |name: &&str| is_field(schema, &format!("{parent}.{name}"));
     node.value = match text.as_str() {
-        "off" => return Err(InputError::new(format!("`{above}` is \"off\" – set it to \"on\" or to an object first"))),
+        "off" => {
+            return Err(InputError::new(format!("`{parent}` is \"off\" – set it to \"on\" or to an object first")));
+        }
         "on" => Value::Map(Vec::new()),
         _ if is_node => {
             let name = Node::new(Value::Text(text), origin.clone());
             Value::Map(vec![Entry { name: "name".into(), origin, node: name }])
         }
-        form if step == "*" || step == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
-        // A file may write out a default form. One from an axis stays, since the point's label would be false.
-        form if matches!(origin, Origin::File { .. }) && [form, step].iter().all(is_form) => Value::Map(Vec::new()),
-        form if is_field(schema, &format!("{above}.{form}.{step}")) => {
-            let error = InputError::new(format!("`{above}` is {form:?}, so the path needs that name"));
-            return Err(error.hint(format!("write `{above}.{form}.{step}`")));
+        form if segment == "*" || segment == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
+        // A file may spell out a default variant, which can be replaced. A variant set by an axis must stay, or the
+        // point's label would be wrong.
+        form if matches!(origin, Origin::File { .. }) && [form, segment].iter().all(is_form) => Value::Map(Vec::new()),
+        form if is_field(schema, &format!("{parent}.{form}.{segment}")) => {
+            let error = InputError::new(format!("`{parent}` is {form:?}, so the path needs that name"));
+            return Err(error.hint(format!("write `{parent}.{form}.{segment}`")));
         }
-        form => return Err(InputError::new(format!("`{above}` is {form:?}, which has no field {step:?}"))),
+        form => return Err(InputError::new(format!("`{parent}` is {form:?}, which has no field {segment:?}"))),
     };
     Ok(())
 }
@@ -218,10 +225,13 @@ mod tests {
         let off = after(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
         assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\" – set it to \"on\" or to an object first");
         assert!(after("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
-        let of_store = after(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
-        assert_eq!(of_store.as_deref(), Ok(r#"{"store":"riak-3","network":{"connections":{"close_on_crash":false}}}"#));
-        let none = after(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
-        assert_eq!(none.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
+        let with_store = after(r#"{"store":"riak-3"}"#, "network.connections.close_on_crash", "false");
+        assert_eq!(
+            with_store.as_deref(),
+            Ok(r#"{"store":"riak-3","network":{"connections":{"close_on_crash":false}}}"#)
+        );
+        let missing = after(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
+        assert_eq!(missing.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
         assert!(after(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
         assert!(after("{}", "a..b", "1").is_err());
     }

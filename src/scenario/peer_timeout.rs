@@ -1,4 +1,4 @@
-//! The default of `peer_timeout` in version 2, which is long enough that a healthy replica does not miss it.
+//! Derives the version 2 default of `peer_timeout`, which is long enough for a healthy replica to respond in time.
 
 use super::errors::Errors;
 use super::files::Files;
@@ -13,14 +13,14 @@ const PATH: &str = "cluster.coordination.peer_timeout";
 const SHORTEST: Span = Span::from_ms(100);
 const STEP: Span = Span::from_ms(50);
 
-/// Whether neither the file nor its store sets the field. `tree` has the defaults of the store.
+/// Returns whether neither the file nor its store sets the field. `tree` must include the store's defaults.
 pub(super) fn is_omitted(tree: &Node) -> bool {
     paths::get(tree, PATH).is_none_or(|node| node.value == Value::Null)
 }
 
 impl Spec {
-    /// Sets a peer timeout that follows the delays to four times the P99 of the slowest one. The scenario must keep
-    /// the rules between fields, and its files must have been read.
+    /// Sets a derived peer timeout to four times the P99 of the slowest delay between nodes. The scenario must be
+    /// valid, and its data files must have been read.
     pub(crate) fn derive_peer_timeout(&mut self, files: &Files) {
         if !self.derives_peer_timeout {
             return;
@@ -28,15 +28,15 @@ impl Spec {
         let Some(p99) = build::slowest_delay(self, files, 0.99) else {
             return;
         };
-        // Whole microseconds, so that a rounding error does not lift a P99 of 25 ms to the next step.
-        let wanted = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(STEP.0);
+        // Round to whole microseconds, so that floating-point error does not push a P99 of 25 ms to the next step.
+        let timeout = ((p99.min(1e17) / 1e3).round() as u64 * 4_000).next_multiple_of(STEP.0);
         let coordination = &mut self.cluster.coordination;
-        // The other half is left for a stand-in to answer in.
-        let halves = coordination.timeout.0.into_iter().chain(coordination.timeout_of_puts()).map(|span| span.0 / 2);
-        coordination.peer_timeout = OrNever(Some(Span(halves.fold(wanted, u64::min)).max(SHORTEST)));
+        // Cap at half the request timeout, which leaves the other half for a stand-in to respond.
+        let limits = coordination.timeout.0.into_iter().chain(coordination.timeout_of_puts()).map(|span| span.0 / 2);
+        coordination.peer_timeout = OrNever(Some(Span(limits.fold(timeout, u64::min)).max(SHORTEST)));
     }
 
-    /// As [`Spec::derive_peer_timeout`], for a scenario that has only been decoded. An invalid one stays as it is.
+    /// Like [`Spec::derive_peer_timeout`], for a scenario that has only been decoded. Does nothing if it is invalid.
     pub(super) fn check_and_derive_peer_timeout(&mut self, tree: &Node, source: &dyn Source) {
         if !self.derives_peer_timeout {
             return;
@@ -54,25 +54,25 @@ impl Spec {
     }
 }
 
-/// Names the derived timeouts, unless they are all the usual one.
+/// Adds a notice with the derived timeouts, unless they all equal the minimum.
 pub(super) fn add_notice(settings: &[Setting], cx: &mut Errors) {
     let derived = settings.iter().filter(|setting| setting.spec.derives_peer_timeout);
     let timeouts = derived.filter_map(|setting| setting.spec.cluster.coordination.peer_timeout.0);
     match timeouts.clone().min().zip(timeouts.max()) {
-        Some((least, most)) if least < most => {
-            cx.notice(format!("{PATH}: its default differs between the settings, from {least} to {most}"))
+        Some((min, max)) if min < max => {
+            cx.notice(format!("{PATH}: its default differs between the settings, from {min} to {max}"))
         }
-        Some((_, only)) if only != SHORTEST => {
+        Some((_, timeout)) if timeout != SHORTEST => {
             cx.notice_of_kind(
                 NoticeKind::DerivedDefault,
-                &format!("{PATH} is {only}, to suit the delays between nodes"),
+                &format!("{PATH} is {timeout}, to suit the delays between nodes"),
             );
         }
         _ => {}
     }
 }
 
-/// A sentence for a comparison in which the default has changed the timeout, although no edit names it.
+/// Describes a change in the derived timeout between two compared scenarios, which no explicit edit accounts for.
 pub(crate) fn change([old, new]: [&Spec; 2]) -> Option<String> {
     let (before, after) = old.cluster.coordination.peer_timeout.0.zip(new.cluster.coordination.peer_timeout.0)?;
     if !old.derives_peer_timeout && !new.derives_peer_timeout || before == after {

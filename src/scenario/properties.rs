@@ -1,5 +1,5 @@
-//! Finds the threats to consistency properties in a configuration. The assumptions of each property are in
-//! `check::assumptions`.
+//! Determines which consistency properties a configuration guarantees, by finding the preconditions that it violates
+//! (`Threat`s). The preconditions of each property are listed in `check::assumptions`.
 
 mod faults;
 mod lifetimes;
@@ -21,17 +21,18 @@ use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
 use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
 
-/// R, W and N of the operations that a scenario has: its least R and W, its largest N, and whether
-/// all of them are strict.
+/// Returns the smallest R, the smallest W and the largest N among the scenario's operations, and whether all of them
+/// use strict quorums.
 pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
-    let demands = Demands::from_spec(spec, &NameTable::of(spec));
-    let least =
-        |all: &[Demand]| all.iter().map(|demand| demand.answers.count).min().expect("there is a read and a write");
-    let is_strict = demands.all().all(|demand| demand.quorum == Quorum::Strict);
-    (least(&demands.reads), least(&demands.writes), demands.n(), is_strict)
+    let requirements = Demands::from_spec(spec, &NameTable::of(spec));
+    let min_count = |requirements: &[Demand]| {
+        requirements.iter().map(|requirement| requirement.answers.count).min().expect("there is a read and a write")
+    };
+    let is_strict = requirements.all().all(|requirement| requirement.quorum == Quorum::Strict);
+    (min_count(&requirements.reads), min_count(&requirements.writes), requirements.n(), is_strict)
 }
 
-/// Whether any client may write.
+/// Returns whether any client may write.
 pub(super) fn has_writes(spec: &Spec) -> bool {
     spec.clients.iter().any(ClientGroup::writes) || any_action(spec, is_write)
 }
@@ -40,7 +41,7 @@ fn is_write(action: &Action) -> bool {
     matches!(action, Action::Put(_) | Action::Delete(_) | Action::Update(_))
 }
 
-/// The configuration as seen by one set of clients that share keys, with the facts that most threats depend on.
+/// The configuration as seen by one set of clients that share keys, with the facts that most preconditions depend on.
 struct Facts<'a> {
     spec: &'a Spec,
     clients: KeySharingClients<'a>,
@@ -49,7 +50,7 @@ struct Facts<'a> {
     timing: Rc<Timing<'a>>,
     demands: Demands<'a>,
     intersects: bool,
-    /// Whether all operations need answers of owners.
+    /// Whether all operations need responses from owners.
     strict: bool,
     /// Whether the cluster is assumed to keep running after the simulated run ends.
     is_endless: bool,
@@ -66,11 +67,11 @@ struct ScriptFacts {
 impl ScriptFacts {
     fn from_spec(spec: &Spec, name_table: &NameTable) -> ScriptFacts {
         let timeline = Timeline::of(spec, name_table);
-        let operations = (0..spec.script.len()).filter(|at| spec.script[*at].action.is_operation());
+        let operations = (0..spec.script.len()).filter(|index| spec.script[*index].action.is_operation());
         ScriptFacts {
             heals: timeline.heals(),
             has_overlapping_writes: writers::has_overlapping_writes(spec, &timeline),
-            operations_end: operations.map(|at| timeline.latest_end(at)).max().unwrap_or(0),
+            operations_end: operations.map(|index| timeline.latest_end(index)).max().unwrap_or(0),
         }
     }
 }
@@ -81,16 +82,16 @@ impl<'a> Facts<'a> {
         let script = Rc::new(ScriptFacts::from_spec(spec, &name_table));
         let timing = Rc::new(Timing::of(spec));
         let parts = KeySharingClients::partition(spec).into_iter().map(|clients| {
-            let demands = Demands::of_clients(spec, &name_table, &clients);
-            let intersects = demands.meet(&demands.reads, &demands.writes);
-            let strict = demands.all().all(Demand::needs_owners);
+            let requirements = Demands::of_clients(spec, &name_table, &clients);
+            let intersects = requirements.meet(&requirements.reads, &requirements.writes);
+            let strict = requirements.all().all(Demand::needs_owners);
             let facts = Facts {
                 spec,
                 clients,
                 name_table: Rc::clone(&name_table),
                 script: Rc::clone(&script),
                 timing: Rc::clone(&timing),
-                demands,
+                demands: requirements,
                 intersects,
                 strict,
                 is_endless: false,
@@ -104,7 +105,7 @@ impl<'a> Facts<'a> {
         self.clients.groups.iter().copied()
     }
 
-    /// Whether the scenario writes only keys of other clients, and every owner keeps the initial values of these
+    /// Returns whether the scenario writes only other clients' keys, and every owner keeps the initial values of these
     /// clients' keys. Any single owner is then a quorum.
     fn has_constant_keys(&self) -> bool {
         let is_written = self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action));
@@ -115,7 +116,7 @@ impl<'a> Facts<'a> {
         self.loses_data() || self.changes_membership() || self.spec.failures.is_some() || self.has(Threat::CopiesChange)
     }
 
-    /// The operations of the script, if they are on these keys.
+    /// Returns the scripted operations, if they use these keys.
     fn operations(&self) -> impl Iterator<Item = &'a Step> {
         let steps = if self.clients.has_script { &self.spec.script[..] } else { &[] };
         steps.iter().filter(|step| step.action.is_operation())
@@ -126,17 +127,17 @@ impl<'a> Facts<'a> {
     }
 
     fn has_levels(&self) -> bool {
-        self.demands.all().any(|demand| demand.answers.level.is_some())
+        self.demands.all().any(|requirement| requirement.answers.level.is_some())
     }
 
-    /// Whether reads write their result back to enough replicas that every later read meets one of them.
+    /// Returns whether reads write their result back to enough replicas that every later read contacts one of them.
     fn writes_back(&self) -> bool {
         let repair = self.spec.cluster.read_repair.as_on();
         repair.is_some_and(|repair| repair.mode == RepairMode::Blocking && repair.chance >= 1.0)
             && self.demands.meet(&self.demands.reads, &self.demands.reads)
     }
 
-    /// The most entries that a vector clock may have.
+    /// Returns the maximum number of entries in a vector clock, if there is a limit.
     fn entries_max(&self) -> Option<u32> {
         match &self.spec.cluster.versioning {
             Versioning::VectorClock(clock) => clock.max_entries.0,
@@ -144,8 +145,8 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether vector clocks may be truncated, because there are more writers than entries or nodes restart under new
-    /// identities.
+    /// Returns whether vector clocks may be truncated, because there are more writers than entries or nodes restart
+    /// under new identities.
     fn prunes_clocks(&self) -> bool {
         let client_driven = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
         let only_owners_coordinate = self.demands.writes.iter().all(|write| write.quorum == Quorum::Strict)
@@ -173,19 +174,19 @@ impl<'a> Facts<'a> {
 }
 
 impl Spec {
-    /// Whether a property holds, may hold, or cannot hold under this configuration.
+    /// Returns whether a property is guaranteed, may hold, or cannot hold under this configuration.
     pub fn guarantee(&self, property: Property) -> Guarantee {
         self.guarantees()(property)
     }
 
-    /// Returns a function that says whether a property holds, may hold or cannot hold. The configuration is examined
-    /// only once.
+    /// Like [`Spec::guarantee`], but returns a closure, so that the configuration is analyzed only once.
     pub(crate) fn guarantees(&self) -> impl Fn(Property) -> Guarantee {
         let threats = self.threats();
         move |property| property.standing_under(|threat| threats.has(threat))
     }
 
-    /// Whether a property is guaranteed to the group of this name. Any other name stands for all clients.
+    /// Returns whether a property is guaranteed for the named client group. `None` or an unknown name means all
+    /// clients.
     pub(crate) fn guarantees_to(&self, group: Option<&str>, property: Property) -> bool {
         let threats = self.threats();
         !property.threats().any(|threat| threats.reach(group, threat))
@@ -196,11 +197,11 @@ impl Spec {
     }
 }
 
-/// The threats of a scenario.
+/// The property preconditions that a scenario violates.
 pub(crate) struct Threats<'a>(Vec<Facts<'a>>);
 
 impl Threats<'_> {
-    /// Includes the threats that need more time than the run has.
+    /// Also includes violations that would take longer than the run to occur.
     pub fn in_the_long_run(mut self) -> Self {
         for facts in &mut self.0 {
             facts.is_endless = true;
@@ -208,29 +209,30 @@ impl Threats<'_> {
         self
     }
 
-    /// Whether `"all"` asserts a property: either nothing threatens it, or only late writes do, which most runs lack. A
-    /// user's policy is assumed to be correct, although nothing guarantees that.
+    /// Returns whether `"all"` asserts a property: either its preconditions hold, or only late writes violate them,
+    /// which most runs do not have. A user-defined policy is assumed to be correct, although nothing guarantees that.
     pub fn is_asserted(&self, property: Property) -> bool {
         !property.threats().any(|threat| {
             !Threat::OF_LATE_WRITES.contains(&threat) && threat != Threat::MergesByPolicy && self.has(threat)
         })
     }
 
-    /// Whether only a short `settle` keeps a property from being guaranteed. A run that violates it has ended too early.
+    /// Returns whether only a short `settle` keeps a property from being guaranteed. A run that violates it ended too
+    /// early.
     pub fn lacks_only_time(&self, property: Property) -> bool {
         let mut present = property.threats().filter(|threat| self.has(*threat)).peekable();
         present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))
     }
 
-    /// Whether the threat applies to any client.
+    /// Returns whether `threat` applies to any client.
     pub fn has(&self, threat: Threat) -> bool {
         self.0.iter().any(|facts| facts.has(threat))
     }
 
-    /// Whether the threat applies to the keys of the named group. Any other name stands for all clients.
+    /// Returns whether `threat` applies to the keys of the named group. `None` or an unknown name means all clients.
     pub fn reach(&self, group: Option<&str>, threat: Threat) -> bool {
-        let of_group =
+        let group_facts =
             group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
-        of_group.map_or_else(|| self.has(threat), |facts| facts.has(threat))
+        group_facts.map_or_else(|| self.has(threat), |facts| facts.has(threat))
     }
 }

@@ -1,4 +1,4 @@
-//! Numbers with units: the reader of the crate `dynamo-sim-data`, and the units of axes.
+//! Quantities with units: re-exports the parser from `dynamo-sim-data`, and detects the units of sweep axes.
 
 mod axis;
 

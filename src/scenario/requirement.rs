@@ -1,4 +1,4 @@
-//! A bound as one line of text, such as `get.latency.p999 in down < 20ms`.
+//! Parses one-line expectations, such as `get.latency.p999 in down < 20ms`.
 
 use serde_json::{Value as Json, json};
 
@@ -26,23 +26,25 @@ const SIGNS: [(&str, BoundKind); 8] = [
     ("=", BoundKind::Equals),
 ];
 
-/// It stands for a bound, and not for the property `regular`, which a sweep does not assert where quorums do not overlap.
+/// Shorthand for a bound on stale reads. It is not an alias of the property `regular`, which a sweep does not assert
+/// where quorums do not overlap.
 pub(super) const NO_STALE_READS: &str = "no_stale_reads";
 
-/// The expectation that a bound or the name of a property stands for, as a scenario has it.
+/// Parses a bound or a property name into the JSON form of an expectation.
 ///
 /// # Errors
-/// What is wrong with the text.
+/// Fails if the text is neither a property nor a valid bound.
 pub fn parse(text: &str) -> Result<Json, InputError> {
     let text = if text.trim().eq_ignore_ascii_case(NO_STALE_READS) { "stale.reads = 0" } else { text.trim() };
     if Property::from_name(text).is_some() {
         return Ok(json!({ "property": text }));
     }
-    let at = text.find(SIGN_STARTS).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
-    let (subject, rest) = text.split_at(at);
+    let operator_start =
+        text.find(SIGN_STARTS).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
+    let (subject, rest) = text.split_at(operator_start);
     let (kind, value) = SIGNS
         .iter()
-        .find_map(|(sign, kind)| Some((*kind, rest.strip_prefix(sign)?.trim())))
+        .find_map(|(operator, kind)| Some((*kind, rest.strip_prefix(operator)?.trim())))
         .ok_or_else(|| InputError::new(FORM))?;
     if value.is_empty() || value.contains(['<', '>', '=']) {
         return Err(InputError::new(FORM));
@@ -65,28 +67,28 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
     }
     let mut expectation = json!({ "metric": metric.to_string() });
     expectation[kind.word()] = if let Scalar::Text(text) = scalar { json!(text) } else { json!(limit) };
-    let parts = [
+    let filters = [
         ("window", json!(narrow.window)),
         ("client", json!(narrow.group())),
         ("region", json!(narrow.region())),
         ("node", json!(narrow.nodes)),
         ("step", json!(narrow.step)),
     ];
-    for (field, name) in parts.into_iter().filter(|(_, name)| !name.is_null()) {
+    for (field, name) in filters.into_iter().filter(|(_, name)| !name.is_null()) {
         expectation[field] = name;
     }
     Ok(expectation)
 }
 
-/// Parses a share from 0 to 1, such as `0.02` or `2%`.
+/// Parses a fraction from 0 to 1, such as `0.02` or `2%`.
 ///
 /// # Errors
-/// The text is not such a share.
+/// Fails if the text is not a number in that range.
 pub fn parse_share(text: &str) -> Result<f64, InputError> {
     match crate::scenario::numbers::parse_number(text).ok() {
-        Some(share) if (0.0..=1.0).contains(&share) => Ok(share),
-        Some(share) if (1.0..=100.0).contains(&share) && !text.contains('%') => {
-            Err(InputError::new("a share is at most 1").hint(format!("did you mean {share}%?")))
+        Some(fraction) if (0.0..=1.0).contains(&fraction) => Ok(fraction),
+        Some(fraction) if (1.0..=100.0).contains(&fraction) && !text.contains('%') => {
+            Err(InputError::new("a share is at most 1").hint(format!("did you mean {fraction}%?")))
         }
         _ => Err(InputError::new("not a share").got(format!("{text:?}")).allowed("0 to 1, or 0% to 100%")),
     }

@@ -1,4 +1,4 @@
-//! The text of a scenario with some fields changed. It loses its comments, and short forms become long ones.
+//! Rewrites the text of a scenario with some fields changed. Comments are lost, and short forms are expanded.
 
 use std::path::Path;
 
@@ -8,10 +8,10 @@ use super::json::{self, Origin};
 use super::source::{Source, errors_of};
 use super::{apply_override, command_value, layout, schema, spelling};
 
-/// Applies overrides to a scenario's text. With `folder`, the data files that it names are looked for there.
+/// Applies overrides to a scenario's text. If `folder` is given, data file paths are resolved against it.
 ///
 /// # Errors
-/// The text is no JSON, or a path leads nowhere.
+/// Fails if the text is not valid JSON or an override has an invalid path.
 pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Option<&Path>) -> Result<String, Errors> {
     let mut errors = errors_of(source);
     if !errors.is_empty() {
@@ -34,7 +34,7 @@ pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Op
     Ok(layout::text(&tree))
 }
 
-/// A scenario that this program has written, with other names for its data files.
+/// Renames the data files in a scenario text that this program generated.
 pub fn with_files_renamed(json: &str, mut rename: impl FnMut(&str) -> String) -> String {
     let mut tree = serde_json::from_str(json).expect("the program writes JSON");
     rename_files(&mut tree, &mut rename);

@@ -1,6 +1,6 @@
-//! Values with units and their grammars: durations, rates, sizes, throughputs, positions.
+//! Parses and decodes values with units: durations, rates, sizes, throughputs and ring positions.
 //!
-//! Durations, sizes and positions are exact: decimal arithmetic on whole numbers, never `f64`.
+//! Durations, sizes and positions are exact: they use decimal arithmetic on integers, never `f64`.
 
 use serde_json::{Value as Json, json};
 
@@ -16,7 +16,7 @@ use super::quantity::{
 use super::text::excerpt;
 use crate::kernel::time::Span;
 
-/// The spellings that the schema has for editors; [`quantity`] reads more.
+/// The patterns that the schema offers to editors. [`quantity`] accepts more spellings.
 const NUMBER: &str = "[0-9]+(\\.[0-9]+)?([eE][+-]?[0-9]+)? ?";
 const TIME_NAMES: &str = "(ns|us|ms|s|min|h|d|µs|sec)";
 const SIZE_NAMES: &str = "B|kB|MB|GB|KiB|MiB|GiB|KB|TB|TiB";
@@ -27,8 +27,8 @@ pub fn parse_duration(text: &str) -> Result<Span, String> {
 }
 
 pub(super) fn duration(text: &str) -> Result<Span, InputError> {
-    let read = Dimension::Time.parse(text, ParseContext::default());
-    match read.map_err(|refusal| Dimension::Time.to_input_error(&refusal, text))?.times(1) {
+    let parsed = Dimension::Time.parse(text, ParseContext::default());
+    match parsed.map_err(|error| Dimension::Time.to_input_error(&error, text))?.times(1) {
         Ok(ns) if ns <= u128::from(Span::MAX.0) => Ok(Span(ns as u64)),
         Ok(_) | Err(Inexact::TooMany) => {
             Err(InputError::new("too long").got(excerpt(text)).allowed("at most 292 years"))
@@ -37,9 +37,9 @@ pub(super) fn duration(text: &str) -> Result<Span, InputError> {
     }
 }
 
-/// An amount as a decimal of the largest of `units` that is no larger, exactly. Units are powers of ten, the largest first.
-fn decimal_text(amount: u64, units: &[(u64, &str)], of_zero: &str) -> String {
-    let Some((unit, name)) = units.iter().find(|(unit, _)| amount >= *unit) else { return format!("0{of_zero}") };
+/// Formats `amount` exactly, in the largest unit that does not exceed it. `units` are powers of ten, largest first.
+fn decimal_text(amount: u64, units: &[(u64, &str)], zero_unit: &str) -> String {
+    let Some((unit, name)) = units.iter().find(|(unit, _)| amount >= *unit) else { return format!("0{zero_unit}") };
     let whole = amount / unit;
     let rest = amount % unit;
     if rest == 0 {
@@ -50,7 +50,7 @@ fn decimal_text(amount: u64, units: &[(u64, &str)], of_zero: &str) -> String {
     format!("{whole}.{}{name}", fraction.trim_end_matches('0'))
 }
 
-/// A duration as a file writes it: exact, in the unit that reads best.
+/// Formats a duration exactly, in the most readable unit.
 pub fn duration_text(span: Span) -> String {
     decimal_text(span.0, &[(1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "us"), (1, "ns")], "s")
 }
@@ -84,8 +84,8 @@ impl Decode for Span {
         json!(duration_text(*self))
     }
     fn schema(defs: &mut Definitions) -> Json {
-        let about = "A duration: a number and a unit.";
-        defs.text("Duration", &format!("^{NUMBER}{TIME_NAMES}$"), about)
+        let description = "A duration: a number and a unit.";
+        defs.text("Duration", &format!("^{NUMBER}{TIME_NAMES}$"), description)
     }
 }
 
@@ -120,7 +120,7 @@ pub struct Rate {
     pub per: Span,
 }
 
-/// `60/min` equals `1/s`. Only 14 digits count, since the conversion between units rounds the others.
+/// `60/min` equals `1/s`. Only 14 significant digits are compared, because unit conversion rounds the rest.
 impl PartialEq for Rate {
     fn eq(&self, other: &Rate) -> bool {
         format!("{:.13e}", self.per_second()) == format!("{:.13e}", other.per_second())
@@ -128,7 +128,7 @@ impl PartialEq for Rate {
 }
 
 impl Rate {
-    /// The events per second.
+    /// Returns the number of events per second.
     pub fn per_second(self) -> f64 {
         self.events * 1e9 / self.per.0 as f64
     }
@@ -140,8 +140,7 @@ pub fn parse_rate(text: &str) -> Result<Rate, String> {
 }
 
 pub(super) fn rate(text: &str) -> Result<Rate, InputError> {
-    let (events, per) =
-        quantity::parse_rate(text).map_err(|refusal| refusal.to_input_error(text, "rate", RATE_SYNTAX))?;
+    let (events, per) = quantity::parse_rate(text).map_err(|error| error.to_input_error(text, "rate", RATE_SYNTAX))?;
     if events.digits == u128::MAX {
         return Err(InputError::new("too large").got(excerpt(text)));
     }
@@ -172,7 +171,7 @@ pub fn parse_size(text: &str) -> Result<Size, String> {
 
 pub(super) fn size(text: &str) -> Result<Size, InputError> {
     let bytes = Dimension::Size.parse(text, ParseContext::default());
-    whole_bytes(bytes.map_err(|refusal| Dimension::Size.to_input_error(&refusal, text))?, text).map(Size)
+    whole_bytes(bytes.map_err(|error| Dimension::Size.to_input_error(&error, text))?, text).map(Size)
 }
 
 impl Decode for Size {
@@ -194,7 +193,7 @@ pub struct Throughput(pub u64);
 /// Parses a throughput, rounded to whole bytes per second.
 pub(super) fn parse_throughput(text: &str) -> Result<Throughput, InputError> {
     let (bytes, per) = quantity::parse_throughput(text)
-        .map_err(|refusal| refusal.to_input_error(text, "throughput", THROUGHPUT_SYNTAX))?;
+        .map_err(|error| error.to_input_error(text, "throughput", THROUGHPUT_SYNTAX))?;
     match whole_bytes(Decimal::whole(bytes.shifted(9).floor().saturating_add(per / 2) / per), text)? {
         0 => Err(InputError::new("must be at least 1B/s").got(excerpt(text))),
         bytes => Ok(Throughput(bytes)),
@@ -213,7 +212,7 @@ impl Decode for Throughput {
     }
 }
 
-/// A limit in bytes per second as the core has it, or `"unlimited"`.
+/// A limit in bytes per second, in the core crate's representation, or `"unlimited"`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Throttle(pub Option<f64>);
 
@@ -233,23 +232,23 @@ impl Decode for Throttle {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position(pub u128);
 
-/// The position that a text spells: degrees, rounded down to a position, or 32 hexadecimal digits.
+/// Parses a ring position from degrees (rounded down) or from 32 hexadecimal digits.
 pub fn parse_position(text: &str) -> Result<Position, String> {
-    let not =
+    let invalid =
         || format!("not a position (got {text:?}, allowed a decimal in [0, 360) and deg, or 0x and 32 hex digits)");
     if let Some(hex) = text.strip_prefix("0x") {
         let exact = hex.len() == 32 && hex.bytes().all(|byte| byte.is_ascii_hexdigit());
-        return if exact { u128::from_str_radix(hex, 16).map(Position).map_err(|_| not()) } else { Err(not()) };
+        return if exact { u128::from_str_radix(hex, 16).map(Position).map_err(|_| invalid()) } else { Err(invalid()) };
     }
-    let (number, unit) = Decimal::split(text).ok_or_else(not)?;
-    let divisor = 10u128.checked_pow(number.scale).and_then(|power| power.checked_mul(360)).ok_or_else(not)?;
+    let (number, unit) = Decimal::split(text).ok_or_else(invalid)?;
+    let divisor = 10u128.checked_pow(number.scale).and_then(|power| power.checked_mul(360)).ok_or_else(invalid)?;
     if !["deg", "°"].contains(&&*unit.trim().to_ascii_lowercase()) || number.digits >= divisor {
-        return Err(not());
+        return Err(invalid());
     }
     // floor(digits · 2^128 / divisor), one bit at a time: the quotient has 128 bits because
     // digits < divisor, and the remainder is doubled without overflow while it is below 2^127.
     if divisor > 1 << 126 {
-        return Err(not());
+        return Err(invalid());
     }
     let mut remainder = number.digits;
     let mut position = 0u128;
@@ -355,8 +354,8 @@ mod tests {
     #[test]
     fn a_message_never_suggests_another_quantity() {
         assert_eq!(parse_duration("5m"), Err("\"5m\" is ambiguous; write \"5ms\" or \"5min\"".into()));
-        for wrong in ["500ps", "300y", "5 mss", "", "ms"] {
-            assert!(!parse_duration(wrong).expect_err(wrong).contains("did you mean"));
+        for input in ["500ps", "300y", "5 mss", "", "ms"] {
+            assert!(!parse_duration(input).expect_err(input).contains("did you mean"));
         }
     }
 

@@ -1,13 +1,13 @@
-//! What the JSON Schema allows at one place of a scenario.
+//! Navigates the JSON Schema to find what is allowed at a given path of a scenario.
 
 use serde_json::Value as Json;
 
-/// The schemas that may describe a value: several where there is a choice.
+/// The subschemas that may describe the value at one path. A choice has several.
 #[derive(Clone)]
 pub(super) struct Shapes<'a> {
     root: &'a Json,
     pub all: Vec<&'a Json>,
-    /// The names of the declared types among them.
+    /// The names of the `$defs` types among the subschemas.
     pub types: Vec<&'a str>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> Shapes<'a> {
 
     fn add(&mut self, schema: &'a Json) {
         let Json::Object(keywords) = schema else { return };
-        if self.all.iter().any(|known| std::ptr::eq(*known, schema)) {
+        if self.all.iter().any(|seen| std::ptr::eq(*seen, schema)) {
             return;
         }
         self.all.push(schema);
@@ -39,6 +39,7 @@ impl<'a> Shapes<'a> {
         }
     }
 
+    /// Returns the value of `keyword` in each subschema that has it.
     pub fn with(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
         self.all.iter().filter_map(move |shape| shape.get(keyword))
     }
@@ -47,13 +48,17 @@ impl<'a> Shapes<'a> {
         self.with("properties").filter_map(Json::as_object).flatten()
     }
 
-    /// The field that a name means, unless names are free here.
+    /// Returns the declared spelling of the field `name`, or `None` if it is unknown or arbitrary keys are allowed
+    /// here.
     pub fn field_name(&self, name: &str) -> Option<&'a str> {
-        let known = self.fields().map(|(known, _)| known.as_str()).find(|known| known.eq_ignore_ascii_case(name))?;
+        let declared = self
+            .fields()
+            .map(|(declared, _)| declared.as_str())
+            .find(|declared| declared.eq_ignore_ascii_case(name))?;
         if self.with("additionalProperties").any(Json::is_object) {
             return None;
         }
-        Some(known)
+        Some(declared)
     }
 
     pub fn field(&self, name: &str) -> Shapes<'a> {
@@ -61,25 +66,25 @@ impl<'a> Shapes<'a> {
         Shapes::new(self.root, declared.chain(self.with("additionalProperties")))
     }
 
-    pub fn item(&self, number: usize) -> Shapes<'a> {
-        let of_tuples = self.with("prefixItems").filter_map(|items| items.get(number));
-        Shapes::new(self.root, self.with("items").chain(of_tuples))
+    pub fn item(&self, index: usize) -> Shapes<'a> {
+        let tuple_items = self.with("prefixItems").filter_map(|items| items.get(index));
+        Shapes::new(self.root, self.with("items").chain(tuple_items))
     }
 
-    /// What one step of a path leads to: a field, a member of a list, or with `*` any form.
-    pub fn step(&self, step: &str) -> Shapes<'a> {
-        let inner = self.field(step).all.into_iter().chain(self.item(0).all);
-        if step == "*" {
+    /// Descends by one path segment: a field, a list item, or `*` for any variant.
+    pub fn step(&self, segment: &str) -> Shapes<'a> {
+        let inner = self.field(segment).all.into_iter().chain(self.item(0).all);
+        if segment == "*" {
             return Shapes::new(self.root, inner.chain(self.fields().map(|(_, field)| field)));
         }
         Shapes::new(self.root, inner)
     }
 
-    pub fn at(&self, steps: &[String]) -> Shapes<'a> {
-        steps.iter().fold(self.clone(), |shapes, step| shapes.step(step))
+    pub fn at(&self, segments: &[String]) -> Shapes<'a> {
+        segments.iter().fold(self.clone(), |shapes, segment| shapes.step(segment))
     }
 
-    /// Whether its fields are forms, of which a value has one.
+    /// Returns whether the fields are variants of a choice, of which a value has exactly one.
     pub fn is_choice(&self) -> bool {
         self.with("properties").count() > 1
     }
@@ -101,7 +106,7 @@ impl<'a> Shapes<'a> {
         self.with("type").any(|kind| kind == name || kind[0] == name)
     }
 
-    /// Whether a text may be a name that the user has chosen.
+    /// Returns whether a string here may be a user-defined name.
     pub fn takes_names(&self) -> bool {
         self.all.iter().any(|shape| accepts_any_name(shape))
     }

@@ -1,7 +1,7 @@
-//! The short forms of what most scenarios say (`docs/reference/file.md`).
+//! Expands the short forms of common scenario fields (see `docs/reference/file.md`).
 //!
-//! They are expanded before overrides apply, so that long paths reach into them. An expanded value keeps the source
-//! location of the short one.
+//! Expansion happens before overrides are applied, so that full paths can address the expanded fields. An expanded
+//! value keeps the source location of its short form.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::kernel::sort;
 /// The maximum number of axes in a sweep.
 pub(super) const MAX_AXES: usize = 256;
 
-/// The types of actions that may be written as the value of one field, with that field.
+/// The action types that can be abbreviated to the value of one field, each with that field.
 const ACTIONS: [(&str, &str); 6] = [
     ("Crash", "nodes"),
     ("NodesOnly", "nodes"),
@@ -26,9 +26,9 @@ const ACTIONS: [(&str, &str); 6] = [
     ("Cut", "between"),
 ];
 
-/// The path that a short one stands for. Any other path is returned as it is.
+/// Expands an abbreviated path. Any other path is returned unchanged.
 pub(crate) fn long_path(path: &str) -> String {
-    let is = |step: &str, name: &str| step.eq_ignore_ascii_case(name);
+    let eq = |segment: &str, name: &str| segment.eq_ignore_ascii_case(name);
     let path = without_brackets(path);
     let path = with_omitted_prefix(&path).unwrap_or(path);
     if let Some((distribution, name)) = path.rsplit_once(".percentiles.") {
@@ -38,7 +38,7 @@ pub(crate) fn long_path(path: &str) -> String {
         ["cluster", "replication", "n", region] if is_region(region) => {
             format!("cluster.replication.n.per_region.{region}")
         }
-        [list, group, field] if is(list, "clients") && is(field, "rate") => {
+        [list, group, field] if eq(list, "clients") && eq(field, "rate") => {
             format!("clients.{group}.arrival.open.rate")
         }
         _ => path.clone(),
@@ -62,7 +62,8 @@ pub(crate) fn with_omitted_prefix(path: &str) -> Option<String> {
     Some(format!("cluster.replication.{field}{rest}"))
 }
 
-/// Spells `clients[0].rate` as `clients.0.rate`. The name of a key may have brackets of its own.
+/// Converts `clients[0].rate` to `clients.0.rate`. Paths under `keys` are exempt, because key names may contain
+/// brackets.
 fn without_brackets(path: &str) -> String {
     let are_paired = path.matches('[').count() == path.matches(']').count();
     if are_paired && !path.to_lowercase().starts_with("keys.") {
@@ -72,50 +73,52 @@ fn without_brackets(path: &str) -> String {
     }
 }
 
-/// The path that an override or an axis sets. A short form stands for one field of an object, so it sets only that
-/// field of the object that is there: `keys=1000` leaves Zipf keys skewed.
+/// Returns the path that an override or axis actually sets. A short form abbreviates one field of an object, so it sets
+/// only that field of the existing object: `keys=1000` keeps a Zipf distribution.
 pub(super) fn path_for(value: &Node, path: &str, tree: &Node, schema: &Json) -> String {
-    let respelled = spelling::respell_path(path, schema);
-    let shapes = respelled.split('.').fold(Shapes::new(schema, [schema]), |shapes, step| shapes.step(step));
-    let field = |present: &Node| match (&value.value, &present.value) {
+    let normalized = spelling::respell_path(path, schema);
+    let shapes = normalized.split('.').fold(Shapes::new(schema, [schema]), |shapes, segment| shapes.step(segment));
+    let field = |existing: &Node| match (&value.value, &existing.value) {
         (_, Value::Map(forms)) if is_count_of_keys(&shapes, value) => {
             let form = forms.iter().find(|form| form.node.given("count").is_some())?;
             Some(format!("{}.count", form.name))
         }
         (Value::Text(_) | Value::List(_), _) => {
             let (_, field) = ACTIONS.iter().find(|(action, _)| shapes.is(action))?;
-            present.given(field).map(|_| field.to_string())
+            existing.given(field).map(|_| field.to_string())
         }
         _ => None,
     };
-    paths::get(tree, &respelled).and_then(field).map_or_else(|| path.into(), |field| format!("{respelled}.{field}"))
+    paths::get(tree, &normalized).and_then(field).map_or_else(|| path.into(), |field| format!("{normalized}.{field}"))
 }
 
-/// Whether the object of a field that [`path_for`] has found says more than its short form can.
+/// Returns whether the object containing `field`, a result of [`target_path`], has more than its short form can
+/// express.
 pub(super) fn has_other_fields(tree: &Node, field: &str) -> bool {
-    let Some((above, name)) = field.rsplit_once('.') else { return false };
-    let Some(Node { value: Value::Map(entries), .. }) = paths::get(tree, above) else { return false };
-    name == "count" && !above.ends_with(".uniform")
+    let Some((parent, name)) = field.rsplit_once('.') else { return false };
+    let Some(Node { value: Value::Map(entries), .. }) = paths::get(tree, parent) else { return false };
+    name == "count" && !parent.ends_with(".uniform")
         || entries.iter().any(|entry| entry.name != name && entry.node.value != Value::Null)
 }
 
 fn is_count_of_keys(shapes: &Shapes<'_>, node: &Node) -> bool {
-    let is_typed = |text: &str| node.origin.is_typed() && text.starts_with(|c: char| c.is_ascii_digit());
-    (matches!(node.value, Value::Number(_)) || node.as_text().is_some_and(is_typed)) && shapes.is("KeyChoice")
+    let is_unquoted_number = |text: &str| node.origin.is_typed() && text.starts_with(|c: char| c.is_ascii_digit());
+    (matches!(node.value, Value::Number(_)) || node.as_text().is_some_and(is_unquoted_number)) && shapes.is("KeyChoice")
 }
 
-/// The name of an axis that is given by its path alone: as many of its last steps as tell it from the other `paths`.
+/// Derives an axis name from its path: the fewest trailing segments that distinguish it from the other `paths`.
 pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
     let full_path = long_path(path).to_lowercase();
     let others: Vec<_> =
         paths.into_iter().map(|path| long_path(path).to_lowercase()).filter(|other| *other != full_path).collect();
-    let ends = full_path.rmatch_indices('.').map(|(at, _)| &full_path[at..]);
-    let mut distinct = ends.enumerate().filter(|(_, end)| !others.iter().any(|other| other.ends_with(end)));
-    let end = distinct.find(|(more, end)| *more == 0 || end[1..].starts_with(char::is_alphabetic));
-    end.map_or(&full_path[..], |(_, end)| &end[1..]).replace(".*", "").replace('.', "_")
+    let suffixes = full_path.rmatch_indices('.').map(|(dot, _)| &full_path[dot..]);
+    let mut distinct = suffixes.enumerate().filter(|(_, suffix)| !others.iter().any(|other| other.ends_with(suffix)));
+    let suffix =
+        distinct.find(|(extra_segments, suffix)| *extra_segments == 0 || suffix[1..].starts_with(char::is_alphabetic));
+    suffix.map_or(&full_path[..], |(_, suffix)| &suffix[1..]).replace(".*", "").replace('.', "_")
 }
 
-/// Expands a value if it is a short form of what `shapes` describes. What is inside it stays as it is.
+/// Expands `node` if it is a short form of the type that `shapes` describes. Does not recurse.
 pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
     if is_count_of_keys(shapes, node) {
         *node = node.clone().under("count").under("uniform");
@@ -123,11 +126,11 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
     }
     match &mut node.value {
         Value::Text(text) if shapes.is("Expectation") => {
-            // Without a sign or a dot an unknown text is a misspelled property, which gets its hint later.
+            // Treat an unknown word without an operator or dot as a misspelled property, which gets a suggestion later.
             let is_property = text.trim().chars().all(|c| c.is_alphanumeric() || c == '_');
-            let long = requirement::parse(text).ok().or(is_property.then(|| json!({ "property": text.trim() })));
-            if let Some(long) = long {
-                *node = Node::from_json(&long, &node.origin);
+            let expanded = requirement::parse(text).ok().or(is_property.then(|| json!({ "property": text.trim() })));
+            if let Some(expanded) = expanded {
+                *node = Node::from_json(&expanded, &node.origin);
             }
         }
         Value::Text(word) if shapes.is("Chaos") && word.eq_ignore_ascii_case("off") => {
@@ -159,12 +162,12 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
             }
         }
         Value::Map(_) if shapes.is("Axis") => expand_objects(node),
-        // One long axis that lacks the brackets around it is a mistake, and no map of paths.
+        // An object with `path` or `points` is a single axis that lacks its brackets, not a map from paths to values.
         Value::Map(entries)
             if shapes.item(0).is("Axis") && !entries.iter().any(|entry| matches!(&*entry.name, "path" | "points")) =>
         {
             entries.retain(|entry| entry.node.value != Value::Null);
-            // More axes than these are refused later, and comparing all their paths would take long.
+            // More than `MAX_AXES` axes are rejected later, and comparing all their paths would be slow.
             let paths: Vec<_> = entries.iter().take(MAX_AXES).map(|entry| entry.name.clone()).collect();
             let name = |entry: &Entry| axis_name(&entry.name, paths.iter().map(String::as_str));
             let mut named: Vec<_> = entries.drain(..).map(|entry| (name(&entry), entry)).collect();
@@ -176,7 +179,7 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
     }
 }
 
-/// The fields of `chaos` that switch the listed classes of faults on, and all others off.
+/// Returns the fields of `chaos` that enable the listed fault classes and disable all others.
 fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
     let mut entries: Vec<_> =
         listed.iter().filter_map(|class| Some(text_entry(class.as_text()?, "on", &class.origin))).collect();
@@ -190,8 +193,8 @@ fn text_entry(name: &str, word: &str, origin: &Origin) -> Entry {
     Entry { name: name.into(), origin: origin.clone(), node: Node::new(Value::Text(word.into()), origin.clone()) }
 }
 
-/// A class that has fields although `faults` leaves it out. Expanding the list would lose them, which a later list
-/// would not expect.
+/// Returns a fault class that has settings but is not listed in `faults`. Expanding the list would discard those
+/// settings, which a later list may still need.
 pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
     let faults =
         &chaos.iter().find(|entry| entry.name.eq_ignore_ascii_case("faults") && entry.node.value != Value::Null)?.node;
@@ -204,39 +207,42 @@ pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
         .find(|name| !is_listed(name) && *name != "faults")
 }
 
-/// The members of a list, or else the value itself.
+/// Returns the items of a list, or else the value itself as a single item.
 fn members(node: &Node) -> &[Node] {
     if let Value::List(list) = &node.value { list } else { std::slice::from_ref(node) }
 }
 
-/// Expands the list `faults` of `chaos`. It decides which classes are on, and these keep their fields.
+/// Expands the `faults` list of `chaos`. The list determines which classes are enabled, and those keep their settings.
 pub(super) fn expand_faults(chaos: &mut Vec<Entry>) {
-    let is = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
-    chaos.retain(|entry| !is(entry, "faults") || entry.node.value != Value::Null);
-    let Some(faults) = chaos.iter().find(|entry| is(entry, "faults")).map(|entry| entry.node.clone()) else { return };
+    let has_name = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
+    chaos.retain(|entry| !has_name(entry, "faults") || entry.node.value != Value::Null);
+    let Some(faults) = chaos.iter().find(|entry| has_name(entry, "faults")).map(|entry| entry.node.clone()) else {
+        return;
+    };
     let listed = members(&faults);
     let Some(names) = listed.iter().map(Node::as_text).collect::<Option<Vec<_>>>() else { return };
     chaos.retain(|entry| {
-        let is_replaced = Chaos::USUAL.iter().chain(&Chaos::ON_REQUEST).chain(&["faults"]).any(|name| is(entry, name));
-        !is_replaced || matches!(entry.node.value, Value::Map(_)) && names.iter().any(|name| is(entry, name))
+        let is_replaced =
+            Chaos::USUAL.iter().chain(&Chaos::ON_REQUEST).chain(&["faults"]).any(|name| has_name(entry, name));
+        !is_replaced || matches!(entry.node.value, Value::Map(_)) && names.iter().any(|name| has_name(entry, name))
     });
     for class in only_classes(listed, &faults.origin) {
-        if !chaos.iter().any(|entry| is(entry, &class.name)) {
+        if !chaos.iter().any(|entry| has_name(entry, &class.name)) {
             chaos.push(class);
         }
     }
 }
 
-/// Whether a field of an `n` is the name of a region. A misspelled `per_region` keeps its hint.
+/// Returns whether a field of `n` is a region name. A misspelled `per_region` is not, so that it gets a suggestion.
 fn is_region(field: &str) -> bool {
     field != "*" && !["per_", "perregion"].iter().any(|start| field.to_lowercase().starts_with(start))
 }
 
 fn expand_rate(group: &mut Vec<Entry>) {
-    let is = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
-    group.retain(|entry| entry.node.value != Value::Null || !is(entry, "rate") && !is(entry, "arrival"));
-    if !group.iter().any(|entry| is(entry, "arrival")) {
-        for entry in group.iter_mut().filter(|entry| is(entry, "rate")) {
+    let has_name = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
+    group.retain(|entry| entry.node.value != Value::Null || !has_name(entry, "rate") && !has_name(entry, "arrival"));
+    if !group.iter().any(|entry| has_name(entry, "arrival")) {
+        for entry in group.iter_mut().filter(|entry| has_name(entry, "rate")) {
             entry.name = "arrival".into();
             entry.node = entry.node.clone().under("rate").under("open");
         }
@@ -276,7 +282,7 @@ fn expand_objects(axis: &mut Node) {
     axis.set_if_absent("points", points);
 }
 
-/// The words of a value without punctuation, as `get 95 update 5`. Fields are sorted, since objects have no order.
+/// Formats a value without punctuation, like `get 95 update 5`. Fields are sorted, because objects are unordered.
 fn label(value: &Node) -> String {
     match &value.value {
         Value::Map(entries) if !entries.is_empty() => {
@@ -285,7 +291,7 @@ fn label(value: &Node) -> String {
             Vec::from_iter(fields).join(" ")
         }
         Value::List(list) if !list.is_empty() => {
-            let has_lists = list.iter().any(|member| matches!(member.value, Value::List(_) | Value::Map(_)));
+            let has_lists = list.iter().any(|item| matches!(item.value, Value::List(_) | Value::Map(_)));
             list.iter().map(label).collect::<Vec<_>>().join(if has_lists { " / " } else { " " })
         }
         Value::Text(text) | Value::Number(text) => text.clone(),
@@ -293,7 +299,7 @@ fn label(value: &Node) -> String {
     }
 }
 
-/// Calls the only group of clients `users`, unless it has a name.
+/// Names the client group `users` if it is the only one and has no name.
 pub(super) fn name_only_group(tree: &mut Node) {
     let Some(Node { value: Value::List(groups), .. }) = tree.get_mut("clients") else { return };
     let mut groups = groups.iter_mut().filter(|group| group.value != Value::Null);
@@ -323,15 +329,15 @@ pub(super) fn add_to_schema(defs: &mut Json) {
         "propertyNames": { "not": { "pattern": "^per_" } }, "additionalProperties": { "type": "integer", "minimum": 0 },
     });
     also_allow(&mut defs["RegionalCopies"], by_region);
-    // Cassandra's manual writes levels in capitals.
-    let capitals: Vec<_> = defs["Level"]["oneOf"][1]["enum"]
+    // Cassandra's documentation writes consistency levels in uppercase.
+    let uppercase_levels: Vec<_> = defs["Level"]["oneOf"][1]["enum"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(Json::as_str)
         .map(str::to_uppercase)
         .collect();
-    also_allow(&mut defs["Level"], json!({ "enum": capitals }));
+    also_allow(&mut defs["Level"], json!({ "enum": uppercase_levels }));
     let keys = json!({ "type": "integer", "minimum": 1, "description": "So many keys, chosen uniformly." });
     also_allow(&mut defs["KeyChoice"], keys);
     for definition in ["Expectation", "Versus"] {

@@ -1,6 +1,6 @@
-//! Where a scenario's text and the files it names come from.
+//! Sources of scenario text and data files.
 //!
-//! A run never reads a file: the text is handed in, and files that it names are asked for here.
+//! A run never accesses the file system. The text is passed in, and data files are requested through [`Source`].
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,62 +13,63 @@ use super::json::MAX_BYTES;
 use super::policies::Policies;
 use super::text::{DecodedText, decode, read_file};
 
-/// Supplies the text of a scenario and the data files that the scenario names.
+/// Supplies the text of a scenario and the data files that it references.
 pub trait Source: Sync {
-    /// The name of the scenario in messages: the file's name, or `<stdin>`.
+    /// Returns the scenario's name for messages: the file name, or `<stdin>`.
     fn name(&self) -> &str;
-    /// The scenario's text.
+    /// Returns the scenario's text.
     fn text(&self) -> &str;
-    /// Whether comments and trailing commas are allowed in the scenario's text.
+    /// Returns whether comments and trailing commas are allowed in the text.
     fn comments(&self) -> bool {
         self.name().to_ascii_lowercase().ends_with(".jsonc")
     }
-    /// The default name of the experiment, which is the file's stem.
+    /// Returns the default name of the experiment, which is the file stem.
     fn stem(&self) -> &str {
         stem_of(self.name())
     }
-    /// A notice about anything that had to be guessed in reading the text.
+    /// Returns a notice about anything that had to be guessed while reading the text.
     fn notice(&self) -> Option<&str> {
         None
     }
-    /// The policies that the scenario may name.
+    /// Returns the policies that the scenario may refer to.
     fn policies(&self) -> Policies {
         Policies::default()
     }
-    /// Where parsed data files are kept from one load of the scenario to the next.
+    /// Returns the cache that keeps parsed data files between loads of the scenario.
     #[doc(hidden)]
     fn parsed_files(&self) -> Option<&ParseCache> {
         None
     }
-    /// If the text was merged from several files: where its values were written, or what is wrong with those files.
+    /// If the text was merged from several files, returns its source map or the errors in those files.
     #[doc(hidden)]
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
         None
     }
-    /// Whether it is of results before version 0.11. There a short form in an override or an axis replaces the whole
-    /// object, and a sweep skips a local level of writes that has no `write_coordinator`.
+    /// Returns whether the scenario was stored by a release before 0.11. In those releases, a short form in an override
+    /// or axis replaces the whole object, and a sweep skips a local write level that has no `write_coordinator`.
     #[doc(hidden)]
     fn is_before_0_11(&self) -> bool {
         false
     }
-    /// Whether it is of results of version 0.11, where the axes of any file took short forms as those of version 2 do.
+    /// Returns whether the scenario was stored by release 0.11, which applied version 2's rule for short forms to the
+    /// axes of every file.
     #[doc(hidden)]
     fn is_of_0_11(&self) -> bool {
         false
     }
-    /// Whether it is of results before version 0.14, where `on` reset the settings of a mechanism.
+    /// Returns whether the scenario was stored by a release before 0.14, in which `on` reset a mechanism's settings.
     #[doc(hidden)]
     fn is_before_0_14(&self) -> bool {
         false
     }
-    /// The content of a data file. `name` is relative to the scenario.
+    /// Reads a data file. `name` is relative to the scenario.
     ///
     /// # Errors
-    /// The reason why the file cannot be read.
+    /// Returns the reason why the file cannot be read.
     fn file(&self, name: &str) -> Result<Vec<u8>, String>;
 }
 
-/// The collection for the errors of a scenario, which begins with those of its bases.
+/// Creates the error collection for a scenario, starting with any errors from merging its bases.
 pub(super) fn errors_of(source: &dyn Source) -> Errors {
     match source.bases().cloned().transpose() {
         Ok(bases) => Errors::new(source.name(), source.text()).with_bases(bases),
@@ -86,19 +87,19 @@ pub(crate) fn stem_of(file: &str) -> &str {
     }
 }
 
-/// A scenario in memory, with the files it names.
+/// An in-memory scenario with its data files.
 #[derive(Clone, Debug, Default)]
 pub struct Memory {
     /// The scenario's name in messages.
     pub name: String,
-    /// Its text.
+    /// The scenario's text.
     pub text: String,
-    /// Files by name.
+    /// The contents of the data files, by name.
     pub files: BTreeMap<String, Vec<u8>>,
 }
 
 impl Memory {
-    /// A scenario that names no files.
+    /// Creates a scenario without data files.
     pub fn new(name: &str, text: &str) -> Memory {
         Memory { name: name.into(), text: text.into(), files: BTreeMap::new() }
     }
@@ -116,7 +117,7 @@ impl Source for Memory {
     }
 }
 
-/// An edited text of a scenario, which uses the data files of the original.
+/// An edited copy of a scenario that uses the original's data files.
 #[derive(Clone, Copy)]
 pub struct Edited<'a> {
     /// The scenario's name in messages.
@@ -154,7 +155,7 @@ impl Source for Edited<'_> {
     }
 }
 
-/// A source as the public API holds it: with its policies, and a cache of its parsed data files.
+/// The source used by the public API, which adds policies and a cache of parsed data files.
 pub(crate) struct CachingSource(Arc<dyn Source + Send>, Policies, Option<ParseCache>);
 
 impl CachingSource {
@@ -217,19 +218,19 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Reads a scenario.
+    /// Reads the scenario file at `path`.
     ///
     /// # Errors
-    /// `path: reason`, in the words of the operating system.
+    /// Returns `path: reason`, with the operating system's error message as the reason.
     pub fn open(path: &str) -> Result<Disk, String> {
         let bytes = read_file(Path::new(path), MAX_BYTES).map_err(|error| error.in_file(path))?;
         Disk::of(path, bytes, Path::new(path).parent().unwrap_or(Path::new(".")))
     }
 
-    /// A scenario whose text was read elsewhere; the files that it names are looked for in `directory`.
+    /// Creates a source from bytes that were read elsewhere. Data files are looked up in `directory`.
     ///
     /// # Errors
-    /// The bytes are not text, or too many.
+    /// Fails if the bytes are not text or exceed the size limit.
     pub fn of(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Disk, String> {
         let text = decode(bytes, MAX_BYTES).map_err(|error| error.in_file(name))?;
         Ok(Disk { name: name.to_string(), text, directory: directory.to_path_buf() })

@@ -7,7 +7,7 @@ use super::spec::{Action, Spec, Step};
 
 pub(super) const ANY_SPARE: &str = "spare";
 
-/// Replaces each `spare`, in script order, by the first spare node that no other step adds. If none is left, the name
+/// Replaces each `spare`, in script order, with the first spare node that no other step adds. If none is left, the name
 /// stays and validation reports it.
 pub(super) fn resolve(spec: &mut Spec) {
     let added = BTreeSet::from_iter(spec.script.iter_mut().filter_map(new_member).map(|name| name.clone()));

@@ -1,7 +1,7 @@
-//! Brings a tree to the spelling of the schema before it is decoded, so that no other code needs to know of variants.
+//! Normalizes a tree to the schema's spelling before decoding, so that no other code handles alternative spellings.
 //!
-//! Fields and fixed words may have any letter case, and `false` and `true` stand for `"off"` and `"on"`. Names that users
-//! choose keep their case. Short forms become long ones. `"off"` and `"never"` stand for each other.
+//! Field names and keywords are case-insensitive, while user-defined names keep their case. `false` and `true` mean
+//! `"off"` and `"on"`, and `"off"` and `"never"` are interchangeable. Short forms are expanded.
 
 use serde_json::Value as Json;
 
@@ -10,41 +10,41 @@ use super::quantity::{self, ParseContext};
 use super::shapes::Shapes;
 use super::short_forms;
 
-/// Respells a whole scenario.
+/// Normalizes a whole scenario.
 pub(super) fn respell(tree: &mut Node, schema: &Json) {
     Shapes::new(schema, [schema]).respell(tree);
     short_forms::name_only_group(tree);
 }
 
-/// Respells a value that is to be set at a path, and returns the respelled path.
+/// Normalizes a value that will be set at `path`, and returns the normalized path.
 pub(super) fn respell_at(path: &str, value: &mut Node, schema: &Json) -> String {
     let mut shapes = Shapes::new(schema, [schema]);
     let path = short_forms::long_path(path);
-    let mut steps = Vec::new();
-    for step in path.split('.') {
-        let step = shapes.field_name(step).unwrap_or(step);
-        shapes = shapes.step(step);
-        steps.push(step);
+    let mut segments = Vec::new();
+    for segment in path.split('.') {
+        let segment = shapes.field_name(segment).unwrap_or(segment);
+        shapes = shapes.step(segment);
+        segments.push(segment);
     }
     shapes.respell(value);
-    steps.join(".")
+    segments.join(".")
 }
 
 pub(super) fn respell_path(path: &str, schema: &Json) -> String {
     respell_at(path, &mut Node::new(Value::Null, Origin::Nowhere), schema)
 }
 
-/// Respells the paths in the axes of a sweep. Values stay as they are, since they are also labels.
+/// Normalizes the paths in the sweep's axes. Values are left unchanged, because they also serve as labels.
 pub(super) fn respell_axes(tree: &mut Node, schema: &Json) {
-    let respell = |path: &mut String| *path = respell_path(path, schema);
+    let normalize_in_place = |path: &mut String| *path = respell_path(path, schema);
     for axis in members(tree.get_mut("sweep").and_then(|sweep| sweep.get_mut("axes"))) {
         if let Some(Node { value: Value::Text(path), .. }) = axis.get_mut("path") {
-            respell(path);
+            normalize_in_place(path);
         }
         for point in members(axis.get_mut("points")) {
             if let Some(Node { value: Value::Map(entries), .. }) = point.get_mut("set") {
                 for entry in entries.iter_mut() {
-                    respell(&mut entry.name);
+                    normalize_in_place(&mut entry.name);
                 }
             }
         }
@@ -64,19 +64,19 @@ impl Shapes<'_> {
             return;
         }
         short_forms::expand(self, node);
-        let respelled = match &mut node.value {
+        let normalized = match &mut node.value {
             Value::Map(entries) => return entries.iter_mut().for_each(|entry| self.respell_entry(entry)),
-            Value::List(list) => return (0..).zip(list).for_each(|(number, item)| self.item(number).respell(item)),
+            Value::List(list) => return (0..).zip(list).for_each(|(index, item)| self.item(index).respell(item)),
             Value::Bool(is_on) => self.word(if *is_on { "on" } else { "off" }),
             Value::Text(text) if node.origin.is_typed() => self.word(text).or_else(|| self.typed(text)),
             Value::Text(text) => self.word(text),
             Value::Number(text) => {
-                let is_it = |constant: &&Json| constant.is_number() && constant.as_f64() == text.parse().ok();
-                self.with("const").find(is_it).map(|constant| Value::Number(constant.to_string()))
+                let is_equal = |constant: &&Json| constant.is_number() && constant.as_f64() == text.parse().ok();
+                self.with("const").find(is_equal).map(|constant| Value::Number(constant.to_string()))
             }
             Value::Null => None,
         };
-        if let Some(value) = respelled {
+        if let Some(value) = normalized {
             node.value = value;
         }
     }

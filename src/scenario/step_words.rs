@@ -1,17 +1,18 @@
-//! The faults and commands of a script as sentences. They name nodes as the file does, so that they hold for every seed.
+//! Describes the faults and commands of a script in English. Descriptions use the file's selectors rather than resolved
+//! nodes, so that they are true for every seed.
 
 use super::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::humanize::{compact_number, pluralize, precise_percent, span, timestamp, truncated_list};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 
-/// The most parts of a selector that a sentence names.
+/// The maximum number of selector terms listed in a description.
 const NAMED_MAX: usize = 6;
 
-/// A sentence such as `n2 is down from 10 s to 70 s`; `None` for a step that leaves the cluster as it is.
+/// Returns a sentence such as `n2 is down from 10 s to 70 s`, or `None` for a step that does not affect the cluster.
 pub(crate) fn sentence(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
-    let (what, ending) = match &step.action {
+    let (description, suffix) = match &step.action {
         Action::Crash(crash) => crash_words(crash, step.for_.is_none() && has_restarts, spec),
         Action::Wipe(wipe) => (wipe_words(wipe), " (the nodes stay up)".into()),
         Action::Cut(cut)
@@ -21,12 +22,12 @@ pub(crate) fn sentence(step: &Step, spec: &Spec) -> Option<String> {
         }
         other => (action_words(other)?, String::new()),
     };
-    let lasts = step.action.may_last() && !(has_restarts && matches!(step.action, Action::Crash(_)));
+    let is_open_ended = step.action.may_last() && !(has_restarts && matches!(step.action, Action::Crash(_)));
     let name = step.name.as_ref().map_or(String::new(), |name| format!("`{name}`: "));
-    Some(format!("{name}{what} {}{ending}", time_words(step, lasts)))
+    Some(format!("{name}{description} {}{suffix}", time_words(step, is_open_ended)))
 }
 
-/// What a table calls the time of this step, such as `n2 down`, if a few letters say it.
+/// Returns a short table label for the duration of a step, such as `n2 down`, if there is one.
 pub(crate) fn phase_name(step: &Step) -> Option<String> {
     let (nodes, state) = match &step.action {
         Action::Crash(crash) => (&crash.nodes, "down"),
@@ -37,7 +38,7 @@ pub(crate) fn phase_name(step: &Step) -> Option<String> {
     (name.len() <= 8).then(|| format!("{name} {state}"))
 }
 
-/// A rack or a region includes the clients in it.
+/// Returns whether the sides contain no clients. A rack or region includes the clients in it.
 fn are_only_nodes(sides: &[Selector]) -> bool {
     let mut parts = sides.iter().flat_map(|side| &side.0);
     parts.all(|part| matches!(part, Select::Node(_) | Select::All | Select::Replicas(_) | Select::Some(..)))
@@ -53,31 +54,35 @@ fn who(selector: &Selector) -> String {
             Select::Replicas(key) => format!("the replicas of {}", super::text::escape_control_chars(key)),
             Select::Client(name) => format!("client {name}"),
             Select::Clients => "all clients".into(),
-            Select::Some(count, of) if **of == Select::All => pluralize(count, "random node"),
-            Select::Some(count, of) => format!("{} of {}", pluralize(count, "node"), one(of)),
+            Select::Some(count, inner) if **inner == Select::All => pluralize(count, "random node"),
+            Select::Some(count, inner) => format!("{} of {}", pluralize(count, "node"), one(inner)),
         }
     }
     truncated_list(selector.0.iter().map(one).collect::<Vec<_>>().iter().map(String::as_str), NAMED_MAX)
 }
 
-/// The subject with the singular or the plural of its verb.
-fn doing(selector: &Selector, [singular, several]: [&str; 2]) -> String {
-    let is_one = matches!(
+/// Formats the selector as a subject, followed by the singular or plural form of the verb.
+fn doing(selector: &Selector, [singular, plural]: [&str; 2]) -> String {
+    let is_singular = matches!(
         selector.0[..],
         [Select::Node(_) | Select::Rack(_) | Select::Region(_) | Select::Client(_) | Select::Some(1, _)]
     );
-    format!("{} {}", who(selector), if is_one { singular } else { several })
+    format!("{} {}", who(selector), if is_singular { singular } else { plural })
 }
 
-fn crash_words(crash: &Crash, is_an_event: bool, spec: &Spec) -> (String, String) {
-    // A node without power refuses no request, so real clients would wait for it.
-    let is_known = spec.clients.iter().any(ClientGroup::knows_failures_at_once);
+fn crash_words(crash: &Crash, is_instant: bool, spec: &Spec) -> (String, String) {
+    // A node without power does not reject requests, so real clients would wait for it.
+    let is_detected_immediately = spec.clients.iter().any(ClientGroup::knows_failures_at_once);
     let mut details = Vec::new();
     if crash.announced {
         details.push("clean shutdown");
     }
     if crash.silent {
-        details.push(if is_known { "power failure, which clients know at once" } else { "power failure" });
+        details.push(if is_detected_immediately {
+            "power failure, which clients know at once"
+        } else {
+            "power failure"
+        });
     }
     match crash.disk {
         DiskFate::Kept => {}
@@ -85,29 +90,30 @@ fn crash_words(crash: &Crash, is_an_event: bool, spec: &Spec) -> (String, String
         DiskFate::Lost => details.push("disk lost"),
     }
 
-    let how = details.join(", ");
-    let verb = if is_an_event { ["crashes", "crash"] } else { ["is down", "are down"] };
-    (doing(&crash.nodes, verb), if how.is_empty() { how } else { format!(" ({how})") })
+    let detail_list = details.join(", ");
+    let verb = if is_instant { ["crashes", "crash"] } else { ["is down", "are down"] };
+    (doing(&crash.nodes, verb), if detail_list.is_empty() { detail_list } else { format!(" ({detail_list})") })
 }
 
 fn wipe_words(wipe: &Wipe) -> String {
-    let what = match (&wipe.keys, wipe.fraction) {
+    let lost = match (&wipe.keys, wipe.fraction) {
         (Some(keys), _) => pluralize(keys.len(), "key"),
         (None, Some(fraction)) => format!("{} of the keys", precise_percent(fraction.0)),
         (None, None) => "all data".into(),
     };
-    format!("{} {what}", doing(&wipe.nodes, ["loses", "lose"]))
+    format!("{} {lost}", doing(&wipe.nodes, ["loses", "lose"]))
 }
 
 fn slow_words(slow: &Slow) -> String {
-    let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, times)| *times != 1.0);
-    let parts: Vec<_> = parts.map(|(what, times)| format!("{} times slower {what}", compact_number(times))).collect();
-    let how = match &parts[..] {
+    let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, factor)| *factor != 1.0);
+    let parts: Vec<_> =
+        parts.map(|(resource, factor)| format!("{} times slower {resource}", compact_number(factor))).collect();
+    let effect = match &parts[..] {
         [] => "the usual speed".into(),
         [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
         _ => parts.join(" and "),
     };
-    format!("{} {how}", doing(&slow.nodes, ["has", "have"]))
+    format!("{} {effect}", doing(&slow.nodes, ["has", "have"]))
 }
 
 fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Selector>) -> String {
@@ -118,14 +124,14 @@ fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Se
 }
 
 fn link_words(link: &LinkFault) -> String {
-    let how = [
+    let effects = [
         link.loss.map(|loss| format!("lose {} of messages", precise_percent(loss.0))),
-        link.duplicate.map(|part| format!("duplicate {} of messages", precise_percent(part.0))),
-        link.slower.map(|times| format!("are {} times slower", compact_number(times))),
+        link.duplicate.map(|fraction| format!("duplicate {} of messages", precise_percent(fraction.0))),
+        link.slower.map(|factor| format!("are {} times slower", compact_number(factor))),
         link.extra.as_ref().map(|_| "have an extra delay".into()),
     ];
-    let how = how.into_iter().flatten().collect::<Vec<_>>().join(" and ");
-    format!("links {} {how}", ends(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
+    let effects = effects.into_iter().flatten().collect::<Vec<_>>().join(" and ");
+    format!("links {} {effects}", ends(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
 }
 
 fn action_words(action: &Action) -> Option<String> {
@@ -134,17 +140,17 @@ fn action_words(action: &Action) -> Option<String> {
         Action::Pause(step) => doing(&step.nodes, ["is paused", "are paused"]),
         Action::Slow(slow) => slow_words(slow),
         Action::DiskError(error) => {
-            let on = match error.on {
+            let access = match error.on {
                 FailingAccess::Read => "reads",
                 FailingAccess::Write => "writes",
                 FailingAccess::Both => "reads and writes",
             };
-            format!("{} of disk {on} fail on {}", precise_percent(error.chance.0), who(&error.nodes))
+            format!("{} of disk {access} fail on {}", precise_percent(error.chance.0), who(&error.nodes))
         }
         Action::Skew(skew) => {
-            let by = span(Span(skew.by.0.unsigned_abs()));
-            let side = if skew.by.0 < 0 { "behind" } else { "ahead" };
-            format!("{} {by} {side}", doing(&skew.nodes, ["has a clock", "have clocks"]))
+            let offset = span(Span(skew.by.0.unsigned_abs()));
+            let direction = if skew.by.0 < 0 { "behind" } else { "ahead" };
+            format!("{} {offset} {direction}", doing(&skew.nodes, ["has a clock", "have clocks"]))
         }
         Action::Cut(cut) => {
             format!("the network is cut {}", ends(cut.between.as_ref(), cut.from.as_ref(), cut.to.as_ref()))
@@ -172,10 +178,10 @@ fn action_words(action: &Action) -> Option<String> {
     })
 }
 
-/// `lasts` says that a step without `for` goes on to the end.
-fn time_words(step: &Step, lasts: bool) -> String {
-    let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { timestamp(SimTime(time.0)) };
-    let is_instant = !lasts && step.for_.is_none() && step.in_turn.is_none() && step.repeat.is_none();
+/// Describes when a step happens. If `is_open_ended` is set, a step without `for` lasts until the end of the run.
+fn time_words(step: &Step, is_open_ended: bool) -> String {
+    let format_time = |time: Span| if time == Span::ZERO { "0 s".into() } else { timestamp(SimTime(time.0)) };
+    let is_instant = !is_open_ended && step.for_.is_none() && step.in_turn.is_none() && step.repeat.is_none();
     let preposition = if is_instant { "" } else { "from " };
     let delay = match &step.plus {
         None | Some(DistSpec::Constant(Span::ZERO)) => String::new(),
@@ -183,24 +189,24 @@ fn time_words(step: &Step, lasts: bool) -> String {
         Some(_) => format!("{preposition}a random time "),
     };
     let start = match (step.at, &step.after) {
-        (Some(from), _) => format!("from {}", at(from)),
+        (Some(from), _) => format!("from {}", format_time(from)),
         (None, Some(other)) if step.awaits_recovery => format!("{delay}after the recovery from `{other}`"),
         (None, other) => format!("{delay}after `{}`", other.as_deref().unwrap_or_default()),
     };
-    let each = step.for_.map_or(String::new(), |length| format!("for {} ", span(length)));
+    let duration = step.for_.map_or(String::new(), |length| format!("for {} ", span(length)));
     match (&step.in_turn, &step.repeat, step.at, step.for_) {
         (Some(turns), ..) => {
-            format!("{each}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })
+            format!("{duration}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })
         }
         (_, Some(repeat), ..) => {
-            format!("{each}every {}, {}, {start}", span(repeat.every), pluralize(repeat.times, "time"))
+            format!("{duration}every {}, {}, {start}", span(repeat.every), pluralize(repeat.times, "time"))
         }
-        (_, _, Some(from), Some(span)) => match at(Span(from.0.saturating_add(span.0))) {
-            end if end == at(from) => format!("{each}at {end}"),
+        (_, _, Some(from), Some(span)) => match format_time(Span(from.0.saturating_add(span.0))) {
+            end if end == format_time(from) => format!("{duration}at {end}"),
             end => format!("{start} to {end}"),
         },
-        (_, _, Some(_), None) if lasts => format!("{start} on"),
-        (_, _, Some(from), None) => format!("at {}", at(from)),
-        (_, _, None, _) => format!("{each}{start}"),
+        (_, _, Some(_), None) if is_open_ended => format!("{start} on"),
+        (_, _, Some(from), None) => format!("at {}", format_time(from)),
+        (_, _, None, _) => format!("{duration}{start}"),
     }
 }

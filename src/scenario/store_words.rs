@@ -1,6 +1,6 @@
-//! The words of real stores for features that the model lacks.
+//! Recognizes the terms that real stores use for features that the simulator does not model.
 
-/// Terms of real stores that scenarios do not support, each with the feature that it names.
+/// Unsupported terms, grouped by feature, with the start of the error message for each.
 const WORDS: [(&[&str], &str); 6] = [
     (&["serial", "local_serial", "serial_consistency", "cas", "lwt", "if_not_exists"], "lightweight transactions are"),
     (&["ttl", "default_time_to_live"], "values that expire are"),
@@ -10,8 +10,8 @@ const WORDS: [(&[&str], &str); 6] = [
     (&["node_confirms", "max_siblings"], "Riak's `node_confirms` and sibling limit are"),
 ];
 
-/// Why an unknown field or value is refused, if it is a word of a store.
+/// Returns an error message if an unknown field or value names an unsupported feature.
 pub(super) fn not_modelled(word: &str) -> Option<String> {
-    let (_, what) = WORDS.iter().find(|(words, _)| words.iter().any(|known| known.eq_ignore_ascii_case(word)))?;
-    Some(format!("{what} not modelled (got {word:?}); docs/reference/gaps.md lists what else is not"))
+    let (_, feature) = WORDS.iter().find(|(words, _)| words.iter().any(|term| term.eq_ignore_ascii_case(word)))?;
+    Some(format!("{feature} not modelled (got {word:?}); docs/reference/gaps.md lists what else is not"))
 }

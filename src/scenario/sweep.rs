@@ -1,4 +1,4 @@
-//! The settings of a sweep: all points of all axes crossed, the last axis fastest.
+//! Expands a sweep into the Cartesian product of its axes. The last axis varies fastest.
 
 use std::sync::Arc;
 
@@ -14,9 +14,9 @@ use super::text::escape_control_chars;
 use super::{Setting, Skipped};
 use crate::measure::Metric;
 
-/// The most settings that a sweep may have.
+/// The maximum number of settings in a sweep.
 pub const MAX_SETTINGS: u64 = 10_000;
-/// The most JSON values in all settings together. Each setting is a copy of the scenario.
+/// The maximum total number of JSON values in all settings. Each setting is a copy of the scenario.
 const MAX_VALUES_OF_SETTINGS: u64 = 1 << 25;
 
 const NAMED_AXES: &str = r#"in a list, each has its own: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
@@ -24,20 +24,21 @@ const NAMED_AXES: &str = r#"in a list, each has its own: `"axes": [ { "name": �
 /// The value or label of one axis in a setting.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AxisValue {
-    /// The axis.
+    /// The name of the axis.
     pub axis: String,
-    /// The point's value, or its label as a text.
+    /// The point's value, or its label as a string.
     pub value: Scalar,
 }
 
-/// Whether result tables have a column of this name beside those of the axes.
+/// Returns whether result tables have a built-in (non-axis) column with this name.
 pub fn is_column(name: &str) -> bool {
     let columns = "setting seed seeds digest status broken op outcome quantile latency_ms samples after_ms fresh low high \
                    level independent reads window metric unit value";
     columns.split(' ').any(|column| column == name) || Metric::all().iter().any(|metric| metric.column() == name)
 }
 
-/// The name in results of an axis that is called like another column, so that a new column never invalidates a scenario.
+/// Returns a free name for an axis that clashes with a built-in column, so that adding a column never invalidates a
+/// scenario.
 pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{name}_axis");
     while is_column(&name) || is_taken(&name) {
@@ -46,35 +47,36 @@ pub(crate) fn renamed(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
     name
 }
 
-/// The name of an axis as its scenario writes it, without the suffix that avoids a clash with a column.
+/// Returns an axis name as written in the scenario, without the suffix that avoids a clash with a column.
 pub(crate) fn written_name(axis: &str) -> &str {
     axis.strip_suffix("_axis").filter(|name| is_column(name)).unwrap_or(axis)
 }
 
-/// The axis among those of results that a user means by `name`, which may be its name in the scenario file.
+/// Finds the axis that `name` refers to among the axis names in results. `name` may be the name in the scenario file.
 pub(crate) fn axis_called<'a>(name: &str, axes: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let is_meant = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
+    let is_match = |axis: &&str| *axis == name || axis.trim_end_matches("_axis") == name && is_column(name);
     // A renamed axis has more suffixes than an axis to which the user gave the suffixed name.
-    axes.into_iter().filter(is_meant).max_by_key(|axis| (*axis == name, axis.len()))
+    axes.into_iter().filter(is_match).max_by_key(|axis| (*axis == name, axis.len()))
 }
 
-/// The name and the path of each axis that sets one field. A group of clients has a path by its name, and one by its number.
+/// Returns the name and path of each axis that sets a single field. A path into a client group is listed twice: by the
+/// group's name and by its index.
 pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
-    let mut all = Vec::new();
+    let mut entries = Vec::new();
     for (name, path) in base.sweep.axes.iter().filter_map(|axis| Some((&axis.name.0, axis.path.as_ref()?))) {
-        all.push((name.clone(), path.clone()));
-        for (number, group) in base.clients.iter().enumerate() {
-            let [left, right] = [format!("clients.{number}."), format!("clients.{}.", group.name)];
-            let twin = |from: &str, to: &str| Some((name.clone(), format!("{to}{}", path.strip_prefix(from)?)));
-            all.extend(twin(&left, &right).or_else(|| twin(&right, &left)));
+        entries.push((name.clone(), path.clone()));
+        for (index, group) in base.clients.iter().enumerate() {
+            let [by_index, by_name] = [format!("clients.{index}."), format!("clients.{}.", group.name)];
+            let alias = |from: &str, to: &str| Some((name.clone(), format!("{to}{}", path.strip_prefix(from)?)));
+            entries.extend(alias(&by_index, &by_name).or_else(|| alias(&by_name, &by_index)));
         }
     }
-    all
+    entries
 }
 
-/// The name of the axis that sets the field at `path`, as `--axis` takes it.
+/// Returns the name of the axis that sets the field at `path`, in the form that `--axis` accepts.
 pub(crate) fn axis_at<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
-    // A word without a dot is a name.
+    // Text without a dot is a name, not a path.
     if path.contains('.') { axis_with_path(path, axes) } else { None }
 }
 
@@ -92,15 +94,15 @@ fn axis_with_path<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a st
     found.map(|(name, _)| written_name(name))
 }
 
-/// Renames the axes that are called like other columns, wherever the scenario refers to them.
+/// Renames the axes that clash with built-in columns, and updates all references to them.
 pub(super) fn rename_clashing_axes(
     base: &mut Spec,
     settings: &mut [Setting],
     skipped: &mut [Skipped],
     cx: &mut Errors,
 ) {
-    for number in 0..base.sweep.axes.len() {
-        let old = base.sweep.axes[number].name.0.clone();
+    for index in 0..base.sweep.axes.len() {
+        let old = base.sweep.axes[index].name.0.clone();
         if !is_column(&old) {
             continue;
         }
@@ -108,10 +110,10 @@ pub(super) fn rename_clashing_axes(
         cx.notice(format!(
             "sweep.axes.{old}: results already have a column {old:?}, so this axis is called {new:?} there"
         ));
-        base.sweep.axes[number].name.0.clone_from(&new);
+        base.sweep.axes[index].name.0.clone_from(&new);
         let values = settings.iter_mut().map(|setting| &mut setting.values);
         for values in values.chain(skipped.iter_mut().map(|skipped| &mut skipped.values)) {
-            values[number].axis.clone_from(&new);
+            values[index].axis.clone_from(&new);
         }
         for Expectation { where_, versus, along, .. } in &mut base.expect {
             let conditions = where_.iter_mut().chain(versus.iter_mut().flat_map(|versus| &mut versus.where_));
@@ -123,7 +125,7 @@ pub(super) fn rename_clashing_axes(
     }
 }
 
-/// One combination of points.
+/// One combination of axis points.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Combination {
     /// The value on each axis, in the order of the axes.
@@ -141,7 +143,7 @@ pub fn describe(values: &[AxisValue]) -> String {
         .join(", ")
 }
 
-/// The values or labels of an axis, in order.
+/// Returns the values or labels of an axis, in order.
 pub fn points_of(axis: &Axis) -> Vec<Scalar> {
     match (&axis.values, &axis.points) {
         (Some(values), _) => values.clone(),
@@ -150,12 +152,12 @@ pub fn points_of(axis: &Axis) -> Vec<Scalar> {
     }
 }
 
-/// How many combinations a sweep has.
+/// Returns the number of combinations in a sweep.
 pub fn size(sweep: &Sweep) -> u64 {
     sweep.axes.iter().fold(1u64, |size, axis| size.saturating_mul(points_of(axis).len() as u64))
 }
 
-/// Checks the axes themselves: names, and points that differ.
+/// Validates the size of the sweep, and checks that axis names and the points of each axis are unique.
 pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     let axes = &spec.sweep.axes;
     if axes.len() > MAX_AXES {
@@ -170,24 +172,24 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
         let message = format!("{size} combinations of a scenario with {values} values (allowed at most 2^25 in all)");
         return cx.error_in(tree, "sweep.axes", message);
     }
-    for (number, axis) in axes.iter().enumerate() {
+    for (axis_index, axis) in axes.iter().enumerate() {
         let path = format!("sweep.axes.{}", axis.name);
-        if axes[..number].iter().any(|earlier| earlier.name == axis.name) {
+        if axes[..axis_index].iter().any(|earlier| earlier.name == axis.name) {
             cx.error_in(tree, &path, format!("two axes have the name {:?}; {NAMED_AXES}", axis.name.0));
         }
-        let of_points = axis.points.iter().flatten().flat_map(|point| point.set.names());
-        for field in of_points.chain(axis.path.as_deref()).filter_map(|path| path.split('.').next()) {
-            let instead = match field {
+        let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.names());
+        for field in point_paths.chain(axis.path.as_deref()).filter_map(|path| path.split('.').next()) {
+            let hint = match field {
                 "seed" | "sweep" => "`sweep.seeds` or --seeds gives each setting several seeds",
                 "expect" => "`where` limits an expectation to some settings",
                 _ => continue,
             };
-            let text = format!("{path}: an axis cannot vary `{field}`, which all settings have in common; {instead}");
+            let text = format!("{path}: an axis cannot vary `{field}`, which all settings have in common; {hint}");
             cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
         }
         let points = points_of(axis);
-        for (at, point) in points.iter().enumerate() {
-            if points[..at].iter().any(|earlier| earlier.same_as(point)) {
+        for (point_index, point) in points.iter().enumerate() {
+            if points[..point_index].iter().any(|earlier| earlier.same_as(point)) {
                 cx.error_in(tree, &path, format!("two points are called {:?}", point.label()));
             }
         }
@@ -204,23 +206,23 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     }
 }
 
-/// The combination with this index. Returns `None`, with an error in `cx`, if an axis has an invalid path.
-pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
+/// Returns the combination at `index`. Returns `None`, with an error in `cx`, if an axis has an invalid path.
+pub fn combination(index: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
     let is_version_1 = !super::version::is_second(tree);
     let switches = if is_version_1 { SwitchRule::ResetInVersion1 } else { SwitchRule::Keep };
-    combination_of(number, sweep, (tree, &|_| AxisRules { replaces_objects: is_version_1, switches }), schema, cx)
+    combination_of(index, sweep, (tree, &|_| AxisRules { replaces_objects: is_version_1, switches }), schema, cx)
 }
 
-/// How the values of an axis apply. This depends on the versions of the file and of the program that stored it.
+/// How the values of an axis are applied. This depends on the file's format version and the release that stored it.
 pub(super) struct AxisRules {
-    /// Whether a short form replaces a whole object, and not only the field that it stands for.
+    /// Whether a short form replaces the whole object, rather than only the field that it abbreviates.
     pub replaces_objects: bool,
     pub switches: SwitchRule,
 }
 
-/// As [`combination`], with the `rules` of each axis.
+/// Like [`combination`], but with separate `rules` for each axis.
 pub(super) fn combination_of(
-    number: u64,
+    index: u64,
     sweep: &Sweep,
     (tree, rules): (&Node, &dyn Fn(&Axis) -> AxisRules),
     schema: &Json,
@@ -228,23 +230,23 @@ pub(super) fn combination_of(
 ) -> Option<Combination> {
     let mut tree = tree.clone();
     let mut values = Vec::with_capacity(sweep.axes.len());
-    let mut complete = true;
+    let mut is_valid = true;
     let mut stride = size(sweep);
     for axis in &sweep.axes {
         let points = points_of(axis);
         stride /= points.len().max(1) as u64;
-        let at = (number / stride.max(1)) as usize % points.len().max(1);
-        let value = points.get(at)?.clone();
-        let shown = match &value {
+        let point_index = (index / stride.max(1)) as usize % points.len().max(1);
+        let value = points.get(point_index)?.clone();
+        let label = match &value {
             Scalar::Text(text) => format!("{text:?}"),
             other => other.label(),
         };
-        let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: shown.into() };
-        // Cases and alternative fits keep the origin of the value that they replace: twice an assumed load is still
+        let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: label.into() };
+        // Cases and alternative fits keep the provenance of the value that they replace: twice an assumed load is still
         // assumed.
         let set =
             if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
-        for (path, node) in settings_of(axis, at, &value, &origin) {
+        for (path, node) in settings_of(axis, point_index, &value, &origin) {
             let mut field = path_for(&node, path, &tree, schema);
             if field != path && rules(axis).replaces_objects {
                 if has_other_fields(&tree, &field) {
@@ -256,13 +258,14 @@ pub(super) fn combination_of(
                 }
                 field = path.into();
             }
-            if let Some(given) = paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value))
+            if let Some(override_origin) =
+                paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value))
                 && !(rules(axis).switches == SwitchRule::Keep && switches_on(axis, path, &tree, schema))
             {
                 let reason =
                     format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);
-                cx.error_at(path.to_string(), &given, reason);
-                complete = false;
+                cx.error_at(path.to_string(), &override_origin, reason);
+                is_valid = false;
             }
             let result = match kept_settings_at(&node, &field, &tree, schema) {
                 Some(kept) => match rules(axis).switches.reset_notice(path) {
@@ -276,32 +279,39 @@ pub(super) fn combination_of(
             };
             if let Err(message) = result {
                 cx.error_at(path.to_string(), &origin, message);
-                complete = false;
+                is_valid = false;
             }
         }
         values.push(AxisValue { axis: axis.name.to_string(), value });
     }
-    complete.then_some(Combination { values, tree })
+    is_valid.then_some(Combination { values, tree })
 }
 
-/// Whether some point of the axis switches on the mechanism at `path`, and so uses its settings in `tree`.
+/// Returns whether some point of the axis enables the mechanism at `path`, and therefore uses its settings in `tree`.
 fn switches_on(axis: &Axis, path: &str, tree: &Node, schema: &Json) -> bool {
     let points = points_of(axis);
-    let mut settings = points.iter().enumerate().flat_map(|(at, value)| settings_of(axis, at, value, &Origin::Nowhere));
-    settings.any(|(set, node)| set == path && kept_settings_at(&node, path, tree, schema).is_some())
+    let mut assignments = points
+        .iter()
+        .enumerate()
+        .flat_map(|(point_index, value)| settings_of(axis, point_index, value, &Origin::Nowhere));
+    assignments
+        .any(|(assigned_path, node)| assigned_path == path && kept_settings_at(&node, path, tree, schema).is_some())
 }
 
-/// The source of a command-line override that has no effect, because every point of the axis sets the same field.
-fn overridden_by_axis(axis: &Axis, path: &str, present: &Node) -> Option<Origin> {
-    let given = &present.origin;
-    let Origin::Command(text) = given else { return None };
-    let is_this = text.split_once('=').is_some_and(|(set, _)| long_path(set).eq_ignore_ascii_case(path));
-    let in_all = axis.points.iter().flatten().all(|point| point.set.iter().any(|(set, _)| set == path));
-    if is_this && in_all { Some(given.clone()) } else { None }
+/// Returns the origin of a command-line override that has no effect because every point of the axis sets the same
+/// field.
+fn overridden_by_axis(axis: &Axis, path: &str, existing: &Node) -> Option<Origin> {
+    let origin = &existing.origin;
+    let Origin::Command(text) = origin else { return None };
+    let is_same_path =
+        text.split_once('=').is_some_and(|(assigned_path, _)| long_path(assigned_path).eq_ignore_ascii_case(path));
+    let is_set_by_all_points =
+        axis.points.iter().flatten().all(|point| point.set.iter().any(|(assigned_path, _)| assigned_path == path));
+    if is_same_path && is_set_by_all_points { Some(origin.clone()) } else { None }
 }
 
-/// The paths and values that one point of an axis sets.
-fn settings_of<'a>(axis: &'a Axis, at: usize, value: &Scalar, origin: &Origin) -> Vec<(&'a str, Node)> {
+/// Returns the paths and values that one point of an axis sets.
+fn settings_of<'a>(axis: &'a Axis, point_index: usize, value: &Scalar, origin: &Origin) -> Vec<(&'a str, Node)> {
     if let (Some(path), Some(_)) = (&axis.path, &axis.values) {
         let node = match value {
             Scalar::Number(text) => Value::Number(text.clone()),
@@ -310,7 +320,7 @@ fn settings_of<'a>(axis: &'a Axis, at: usize, value: &Scalar, origin: &Origin) -
         };
         return vec![(path.as_str(), Node::new(node, origin.clone()))];
     }
-    let point = axis.points.as_ref().and_then(|points| points.get(at));
+    let point = axis.points.as_ref().and_then(|points| points.get(point_index));
     point
         .into_iter()
         .flat_map(|point| point.set.iter())

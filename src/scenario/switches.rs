@@ -1,7 +1,7 @@
-//! Switching a mechanism `on` keeps the settings that it already has, in overrides, axes and `extends`.
+//! Preserves a mechanism's existing settings when an override, an axis or an extending file switches it `on`.
 //!
-//! Before version 0.14, `on` reset them to their defaults. That rule still applies to what those versions stored, and to
-//! the axes and bases of version 1 files.
+//! Before release 0.14, `on` reset the settings to their defaults. That rule still applies to scenarios stored by those
+//! releases, and to the axes and bases of version 1 files.
 
 use std::sync::Arc;
 
@@ -14,17 +14,17 @@ use super::source::Source;
 use super::spec::Chaos;
 use super::{paths, spelling};
 
-/// Returns the settings to keep if `value` switches on a mechanism that has settings in `present`.
-pub(super) fn kept_settings(value: &Node, present: &Node, shapes: &Shapes<'_>) -> Option<Node> {
+/// Returns the settings to keep if `value` switches on a mechanism that has settings in `existing`.
+pub(super) fn kept_settings(value: &Node, existing: &Node, shapes: &Shapes<'_>) -> Option<Node> {
     let is_switch = shapes.is("Chaos") || shapes.allowed_words().any(|word| word == "on");
     if !is_switch || !is_on(value) {
         return None;
     }
-    let mut kept = present.clone();
+    let mut kept = existing.clone();
     shapes.respell(&mut kept);
     let Value::Map(entries) = &mut kept.value else { return None };
 
-    // Settings that amount to `off` must go, or the switch would have no effect.
+    // Drop settings that are equivalent to `off`, or the switch would have no effect.
     if shapes.is("AntiEntropy") {
         entries.retain(|entry| entry.name != "every" || entry.node.as_text() != Some("never"));
     } else if shapes.is("Chaos") && disables_all_faults(entries) {
@@ -33,13 +33,13 @@ pub(super) fn kept_settings(value: &Node, present: &Node, shapes: &Shapes<'_>) -
     if entries.is_empty() { None } else { Some(kept) }
 }
 
-/// As [`kept_settings`], for the mechanism at `path`.
+/// Like [`kept_settings`], for the mechanism at `path`.
 pub(super) fn kept_settings_at(value: &Node, path: &str, tree: &Node, schema: &Json) -> Option<Node> {
     if !is_on(value) {
         return None;
     }
     let path = spelling::respell_path(path, schema);
-    let shapes = path.split('.').fold(Shapes::new(schema, [schema]), |shapes, step| shapes.step(step));
+    let shapes = path.split('.').fold(Shapes::new(schema, [schema]), |shapes, segment| shapes.step(segment));
     kept_settings(value, paths::get(tree, &path)?, &shapes)
 }
 
@@ -79,7 +79,7 @@ impl SwitchRule {
         }
     }
 
-    /// The warning that the settings at `path` are reset; `None` if they are kept.
+    /// Returns a warning that the settings at `path` are reset, or `None` if they are kept.
     pub fn reset_notice(self, path: &str) -> Option<String> {
         let reason = match self {
             SwitchRule::Keep => return None,
@@ -90,7 +90,7 @@ impl SwitchRule {
     }
 }
 
-/// A scenario as releases before 0.14 read its switches. Its bases are not merged in yet.
+/// Wraps a source so that `on` resets settings, as in releases before 0.14. Its bases are not merged in yet.
 pub(crate) struct WithResettingSwitches(pub Arc<dyn Source + Send>);
 
 impl Source for WithResettingSwitches {

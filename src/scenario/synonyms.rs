@@ -1,7 +1,7 @@
-//! The words that people bring from other tools and from the stores, with ours.
+//! Maps terms from other tools and real stores to scenario terms, for "did you mean" suggestions.
 
-/// Foreign words, and the fields, forms or values that they may mean. A path with `/` begins at the top level, and `#`
-/// is a member of a list.
+/// Foreign terms, and the fields, variants or values that they may mean. A path that starts with `/` is absolute, and
+/// `#` stands for a list item.
 const SYNONYMS: &[(&str, &str)] = &[
     ("faults fault failures events steps schedule timeline nemesis", "script /script"),
     ("partition partitions netsplit split isolate", "cut /script.#.cut"),
@@ -88,17 +88,18 @@ pub(super) fn synonyms(word: &str) -> impl Iterator<Item = &'static str> {
     rows.flat_map(|(_, meanings)| meanings.split(' '))
 }
 
-/// The known name with the fewest words that has each word of `name`, or a synonym: `get.latency.p99` for `read.p99`.
+/// Returns the known name with the fewest words that contains every word of `name` or a synonym of it, such as
+/// `get.latency.p99` for `read.p99`.
 pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let name = name.get(..name.len().min(200))?.to_lowercase().replace("p99.9", "p999");
     let words: Vec<_> = name
         .split(['.', '_'])
         .map(|word| synonyms(word).map(|synonym| -> &str { synonym }).chain([word]).collect::<Vec<_>>())
         .collect();
-    let of_whole_name = Vec::from_iter(synonyms(&name));
-    let has_all = |known: &&str| {
+    let name_synonyms = Vec::from_iter(synonyms(&name));
+    let is_match = |known: &&str| {
         words.iter().all(|meanings| known.split(['.', '_']).any(|word| meanings.contains(&word)))
-            || of_whole_name.contains(known)
+            || name_synonyms.contains(known)
     };
-    known.into_iter().filter(has_all).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))
+    known.into_iter().filter(is_match).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))
 }

@@ -1,18 +1,18 @@
-//! Version 2 of the format, which is one more layer of defaults below those of the store and the file.
+//! Implements version 2 of the file format as an extra layer of defaults, below those of the store and the file.
 //!
-//! The layer turns a tree into one of version 1, so nothing later asks for the version.
+//! Applying the layer converts the tree to version 1, so later stages never check the version.
 
 use super::json::{Node, Value};
 use super::stores;
 
-/// The constant defaults of version 2, by their paths. `peer_timeout` has the one that depends on other fields.
+/// The constant defaults of version 2, by path. The default that depends on other fields is in `peer_timeout`.
 const DEFAULTS: [(&[&str], &str); 2] = [(&["cluster", "versioning"], "dotted"), (&["untested"], "inconclusive")];
 
 pub(super) fn is_second(tree: &Node) -> bool {
     matches!(tree.get("version"), Some(Node { value: Value::Number(text), .. }) if text == "2")
 }
 
-/// The tree with the defaults of its store and its version written out.
+/// Returns the tree with the defaults of its store and format version filled in.
 pub(super) fn with_defaults(tree: &Node) -> Node {
     let mut tree = stores::expanded(tree).unwrap_or_else(|| tree.clone());
     if !is_second(&tree) {
@@ -21,10 +21,10 @@ pub(super) fn with_defaults(tree: &Node) -> Node {
     let version = tree.get_mut("version").expect("it is 2");
     version.value = Value::Number("1".into());
     let origin = version.origin.clone();
-    for (path, word) in DEFAULTS {
-        let (name, above) = path.split_last().expect("a path has a step");
-        if let Some(object) = above.iter().try_fold(&mut tree, |node, step| node.get_mut(step)) {
-            object.set_if_absent(name, Node::new(Value::Text(word.into()), origin.clone()));
+    for (path, value) in DEFAULTS {
+        let (name, parent_path) = path.split_last().expect("a path has a step");
+        if let Some(object) = parent_path.iter().try_fold(&mut tree, |node, segment| node.get_mut(segment)) {
+            object.set_if_absent(name, Node::new(Value::Text(value.into()), origin.clone()));
         }
     }
     tree

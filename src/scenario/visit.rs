@@ -8,17 +8,17 @@ use crate::kernel::time::Span;
 /// A distribution of durations or of sizes.
 #[derive(Clone, Copy, Debug)]
 pub enum DistAt<'a> {
-    /// Of durations.
+    /// A distribution of durations.
     Duration(&'a DistSpec<Span>),
-    /// Of sizes.
+    /// A distribution of sizes.
     Size(&'a DistSpec<Size>),
 }
 
-/// The outermost distributions with their paths, and whether each is a delay, which knows its leg. `steps` are the paths of
-/// the steps.
-pub fn outermost<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a>, bool)> {
+/// Returns each top-level distribution with its path, and whether it is a network delay, which can vary by leg.
+/// `step_paths` are the paths of the script's steps.
+pub fn outermost<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>, bool)> {
     let mut found: Vec<(String, DistAt<'_>, bool)> = Vec::new();
-    let mut add = |path: String, dist, delay| found.push((path, dist, delay));
+    let mut add = |path: String, dist, is_delay| found.push((path, dist, is_delay));
     let network = &spec.network;
     add("network.within_region".into(), DistAt::Duration(&network.within_region), true);
     for (name, delay) in [
@@ -30,9 +30,9 @@ pub fn outermost<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a
             add(format!("network.{name}"), DistAt::Duration(delay), true);
         }
     }
-    for (number, link) in network.links.iter().enumerate() {
+    for (index, link) in network.links.iter().enumerate() {
         if let Some(delay) = &link.delay {
-            add(format!("network.links.{number}.delay"), DistAt::Duration(delay), true);
+            add(format!("network.links.{index}.delay"), DistAt::Duration(delay), true);
         }
     }
     let storage = &spec.cluster.storage;
@@ -49,7 +49,7 @@ pub fn outermost<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a
         add(format!("{path}.read_after"), DistAt::Duration(&group.read_after), false);
         add(format!("{path}.value_size"), DistAt::Size(&group.value_size), false);
     }
-    for (step, path) in spec.script.iter().zip(steps) {
+    for (step, path) in spec.script.iter().zip(step_paths) {
         if let Some(plus) = &step.plus {
             add(format!("{path}.plus"), DistAt::Duration(plus), false);
         }
@@ -71,10 +71,10 @@ pub fn outermost<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a
     found
 }
 
-/// All distributions with the paths of their fields, also those inside others.
-pub fn distributions<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistAt<'a>)> {
+/// Returns all distributions, including nested ones, with their paths.
+pub fn distributions<'a>(spec: &'a Spec, step_paths: &[String]) -> Vec<(String, DistAt<'a>)> {
     let mut found = Vec::new();
-    for (path, dist, _) in outermost(spec, steps) {
+    for (path, dist, _) in outermost(spec, step_paths) {
         match dist {
             DistAt::Duration(dist) => walk(path, dist, &mut found, DistAt::Duration),
             DistAt::Size(dist) => walk(path, dist, &mut found, DistAt::Size),
@@ -86,23 +86,23 @@ pub fn distributions<'a>(spec: &'a Spec, steps: &[String]) -> Vec<(String, DistA
 fn walk<'a, T: Quantity>(
     path: String,
     dist: &'a DistSpec<T>,
-    all: &mut Vec<(String, DistAt<'a>)>,
+    found: &mut Vec<(String, DistAt<'a>)>,
     wrap: fn(&'a DistSpec<T>) -> DistAt<'a>,
 ) {
     let form = dist.form();
-    let here = if form.is_empty() { path.clone() } else { format!("{path}.{form}") };
-    all.push((here.clone(), wrap(dist)));
+    let variant_path = if form.is_empty() { path.clone() } else { format!("{path}.{form}") };
+    found.push((variant_path.clone(), wrap(dist)));
     match dist {
         DistSpec::Mixture(parts) => {
-            for (number, part) in parts.iter().enumerate() {
-                walk(format!("{here}.{number}.of"), &part.of, all, wrap);
+            for (index, part) in parts.iter().enumerate() {
+                walk(format!("{variant_path}.{index}.of"), &part.of, found, wrap);
             }
         }
-        DistSpec::Shifted(shifted) => walk(format!("{here}.of"), &shifted.of, all, wrap),
-        DistSpec::Scaled(scaled) => walk(format!("{here}.of"), &scaled.of, all, wrap),
+        DistSpec::Shifted(shifted) => walk(format!("{variant_path}.of"), &shifted.of, found, wrap),
+        DistSpec::Scaled(scaled) => walk(format!("{variant_path}.of"), &scaled.of, found, wrap),
         DistSpec::ByLeg(legs) => {
             for (leg, dist) in legs.iter() {
-                walk(format!("{here}.{leg}"), dist, all, DistAt::Duration);
+                walk(format!("{variant_path}.{leg}"), dist, found, DistAt::Duration);
             }
         }
         _ => {}

@@ -1,19 +1,19 @@
-//! The parts of the JSON Schema that the declarations of a scenario's types give.
+//! Building blocks that the decoding macros use to generate the JSON Schema.
 
 use super::{Decode, parse_default};
 use serde_json::{Map as JsonMap, Value as Json, json};
 
-/// The named types of the schema.
+/// The named type definitions (`$defs`) of the schema.
 #[derive(Default)]
 pub struct Definitions {
     map: std::collections::BTreeMap<String, Json>,
 }
 
 impl Definitions {
-    /// A reference to the type `name`, described by `make` when it is first met.
+    /// Returns a reference to the type `name`, calling `make` to define it on first use.
     pub fn define(&mut self, name: &str, make: &dyn Fn(&mut Definitions) -> Json) -> Json {
         if !self.map.contains_key(name) {
-            // A type may contain itself, so its name is known before its description is.
+            // Insert a placeholder first, because the type may be recursive.
             self.map.insert(name.to_string(), Json::Null);
             let schema = make(self);
             self.map.insert(name.to_string(), schema);
@@ -22,17 +22,17 @@ impl Definitions {
     }
 
     /// Defines a string type that matches `pattern`, and returns a reference to it.
-    pub fn text(&mut self, name: &str, pattern: &str, about: &str) -> Json {
-        self.define(name, &|_| json!({ "type": "string", "pattern": pattern, "description": about }))
+    pub fn text(&mut self, name: &str, pattern: &str, description: &str) -> Json {
+        self.define(name, &|_| json!({ "type": "string", "pattern": pattern, "description": description }))
     }
 
-    /// All definitions, as the value of `$defs`.
+    /// Returns all definitions as the value of `$defs`.
     pub fn into_json(self) -> Json {
         Json::Object(self.map.into_iter().collect())
     }
 }
 
-/// The schema of one field: the type, what it means, and its default.
+/// Adds a field's description and default to the schema of its type.
 pub fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> Json {
     if let Json::Object(map) = &mut schema {
         map.insert("description".into(), Json::String(doc_text(doc)));
@@ -43,7 +43,7 @@ pub fn field_schema(mut schema: Json, doc: &[&str], default: Option<&Json>) -> J
     schema
 }
 
-/// What the schema says of a field.
+/// The schema metadata of a field.
 pub struct Field {
     name: &'static str,
     doc: &'static [&'static str],
@@ -53,7 +53,7 @@ pub struct Field {
 }
 
 impl Field {
-    /// A field of type `T`, with the lines of its doc comment and its default as JSON text.
+    /// Describes a field of type `T`, given the lines of its doc comment and its default as JSON text.
     pub const fn of<T: Decode>(
         name: &'static str,
         doc: &'static [&'static str],
@@ -63,7 +63,7 @@ impl Field {
     }
 }
 
-/// The lines of a doc comment as one text.
+/// Joins the lines of a doc comment into one string.
 pub fn doc_text(lines: &[&str]) -> String {
     match lines {
         [line] => line.trim_ascii().into(),
@@ -71,7 +71,8 @@ pub fn doc_text(lines: &[&str]) -> String {
     }
 }
 
-/// The schema of an object. Of each group one field is given: exactly one if its flag is set, otherwise at most one.
+/// Builds the schema of an object. Each group allows exactly one of its fields if its flag is set, otherwise at most
+/// one.
 pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool)], defs: &mut Definitions) -> Json {
     let mut properties = JsonMap::new();
     let mut required = Vec::new();
@@ -93,7 +94,7 @@ pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool
     schema
 }
 
-/// The schema of a group of fields of which one is given.
+/// Builds the schema of a group of mutually exclusive fields.
 fn group_schema(names: &[&str], at_least_one: bool) -> Json {
     let mut cases: Vec<Json> = names.iter().map(|name| json!({ "required": [name] })).collect();
     if !at_least_one {
@@ -103,12 +104,12 @@ fn group_schema(names: &[&str], at_least_one: bool) -> Json {
     json!({ "oneOf": cases })
 }
 
-/// The schema of an object without fields.
+/// Builds the schema of an object without fields.
 pub fn empty_schema() -> Json {
     json!({ "type": "object", "additionalProperties": false, "properties": {} })
 }
 
-/// The schema of one form of a choice.
+/// Builds the schema of one variant of a choice.
 pub fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
     let mut form = json!({
         "type": "object", "description": doc_text(doc), "additionalProperties": false,
@@ -119,7 +120,7 @@ pub fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
     form
 }
 
-/// The schema of a choice; `bare` are the forms that may stand as their name alone.
+/// Builds the schema of a choice. `bare` lists the variants that can be written as just their name.
 pub fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Json {
     if !bare.is_empty() {
         cases.push(json!({ "enum": bare }));
@@ -128,7 +129,7 @@ pub fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Jso
     Json::from_iter([("description", doc_text(doc).into()), ("oneOf", Json::Array(cases))])
 }
 
-/// The schema of one of several texts.
+/// Builds the schema of a string that must be one of `words`.
 pub fn words_schema(words: &[&str]) -> Json {
     json!({ "enum": words })
 }

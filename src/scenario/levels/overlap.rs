@@ -1,4 +1,4 @@
-//! Whether the read quorums of one client group intersect the write quorums of another.
+//! Checks whether the read quorums of one client group intersect the write quorums of another.
 //!
 //! Clients are assumed to use coordinators in their own region, so an overlap here is weaker than a guarantee.
 
@@ -6,7 +6,7 @@ use super::{Demand, Demands, QuorumOverride, Replicas, located_region};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
-/// When a read quorum must intersect a write quorum, from the weakest to the strongest.
+/// The condition under which read and write quorums must intersect, ordered from weakest to strongest guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Overlap {
     None,
@@ -47,37 +47,37 @@ impl<'a> Quorums<'a> {
         let location = located_region(group, &self.names);
         let region = self.names.regions.iter().position(|name| Some(name.as_str()) == location);
         let region = region.map(|index| index as u32);
-        let mut demands = self.demands(Vec::new(), Vec::new());
+        let mut requirements = self.demands(Vec::new(), Vec::new());
         for overrides in QuorumOverride::all_of_group(group) {
             if group.reads() {
-                demands.add_read(overrides, region);
+                requirements.add_read(overrides, region);
             }
             if group.writes() {
-                demands.add_write(overrides, region);
+                requirements.add_write(overrides, region);
             }
         }
         let key_set = self.key_sets.iter().position(|groups| groups.iter().any(|other| other.name == group.name));
-        GroupQuorums { reads: demands.reads, writes: demands.writes, key_set }
+        GroupQuorums { reads: requirements.reads, writes: requirements.writes, key_set }
     }
 
-    /// Returns `None` if `reader` reads nothing that `writer` writes.
+    /// Returns how the quorums of two groups overlap, or `None` if `reader` reads nothing that `writer` writes.
     pub fn overlap(&self, reader: &GroupQuorums, writer: &GroupQuorums) -> Option<Overlap> {
         if reader.reads.is_empty() || writer.writes.is_empty() || reader.key_set != writer.key_set {
             return None;
         }
-        let demands = self.demands(reader.reads.clone(), writer.writes.clone());
-        if demands.meet(&demands.reads, &demands.writes) {
+        let requirements = self.demands(reader.reads.clone(), writer.writes.clone());
+        if requirements.meet(&requirements.reads, &requirements.writes) {
             return Some(Overlap::Always);
         }
 
         let mut overlap = Overlap::None;
-        for region in 0..demands.replicas.regions {
-            let reads = in_region(&demands.reads, region);
-            let writes = in_region(&demands.writes, region);
+        for region in 0..requirements.replicas.regions {
+            let reads = in_region(&requirements.reads, region);
+            let writes = in_region(&requirements.writes, region);
             if reads.is_empty() || writes.is_empty() {
                 continue;
             }
-            if !demands.meet(&reads, &writes) {
+            if !requirements.meet(&reads, &writes) {
                 return Some(Overlap::None);
             }
             overlap = Overlap::WithinRegion;
@@ -90,8 +90,9 @@ impl<'a> Quorums<'a> {
     }
 }
 
-/// Restricts demands to the clients in one region.
-fn in_region(demands: &[Demand], region: u32) -> Vec<Demand> {
-    let present = demands.iter().filter(|demand| demand.region.is_none() || demand.region == Some(region));
-    present.map(|demand| Demand { region: Some(region), ..*demand }).collect()
+/// Restricts quorum requirements to the clients in one region.
+fn in_region(requirements: &[Demand], region: u32) -> Vec<Demand> {
+    let applicable =
+        requirements.iter().filter(|requirement| requirement.region.is_none() || requirement.region == Some(region));
+    applicable.map(|requirement| Demand { region: Some(region), ..*requirement }).collect()
 }

@@ -1,9 +1,9 @@
-//! The numbers behind the labels of a sweep's axis: `2500/s` is a rate, `20ms` a duration, `4kB` a size.
+//! Interprets the labels of a sweep axis as quantities: `2500/s` is a rate, `20ms` a duration and `4kB` a size.
 
 use crate::scenario::numbers::parse_number;
 use crate::scenario::scalars::{parse_duration, parse_rate, parse_size, parse_throughput};
 
-/// What the numbers of an axis count.
+/// The unit of an axis's numeric values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AxisUnit {
     /// The labels are plain numbers.
@@ -22,7 +22,7 @@ impl AxisUnit {
     const ALL: [AxisUnit; 5] =
         [AxisUnit::None, AxisUnit::Ms, AxisUnit::PerSecond, AxisUnit::Bytes, AxisUnit::BytesPerSecond];
 
-    /// The unit's name in `summary.json`, which is also the suffix of columns in this unit.
+    /// Returns the unit's name in `summary.json`, which is also the suffix of columns in this unit.
     pub const fn name(self) -> Option<&'static str> {
         match self {
             AxisUnit::None => None,
@@ -33,7 +33,7 @@ impl AxisUnit {
         }
     }
 
-    /// The numeric value of a label, if the label has this unit.
+    /// Returns the numeric value of `label`, if it has this unit.
     pub fn number(self, label: &str) -> Option<f64> {
         let number = match self {
             AxisUnit::None => label.parse().ok(),
@@ -45,20 +45,20 @@ impl AxisUnit {
         number.filter(|number| number.is_finite())
     }
 
-    /// The unit that all labels of an axis have. An axis with a word among them, such as `off`, has none.
+    /// Returns the unit shared by all labels, or `None` if there is none, for example because one label is `off`.
     pub fn of(labels: &[String]) -> Option<AxisUnit> {
         let fits = |unit: &AxisUnit| !labels.is_empty() && labels.iter().all(|label| unit.number(label).is_some());
         AxisUnit::ALL.into_iter().find(fits)
     }
 }
 
-/// Whether two labels are the same text or equal quantities, as `10ms` and `0.01s` are.
+/// Returns whether two labels are identical or denote equal quantities, like `10ms` and `0.01s`.
 pub fn same_label(left: &str, right: &str) -> bool {
     fn equal<T: PartialEq, E>(labels: [&str; 2], parse: impl Fn(&str) -> Result<T, E>) -> Option<bool> {
         Some(parse(labels[0]).ok()? == parse(labels[1]).ok()?)
     }
     let labels = [left, right];
-    // Whole numbers come first: seeds and tokens have more digits than a float.
+    // Try integers first, because seeds and tokens have more digits than a float can represent.
     left == right
         || equal(labels, str::parse::<u128>)
             .or_else(|| equal(labels, str::parse::<i128>))
@@ -75,9 +75,9 @@ fn label_number(label: &str) -> Result<f64, ()> {
     number.ok_or(())
 }
 
-/// The label of an axis that `wanted` names: the one with that spelling, or else the first equal quantity.
-pub fn label_meant<'a>(wanted: &str, labels: &'a [String]) -> Option<&'a String> {
-    labels.iter().find(|label| *label == wanted).or_else(|| labels.iter().find(|label| same_label(label, wanted)))
+/// Finds the label that matches `query` exactly, or else the first one that denotes an equal quantity.
+pub fn label_meant<'a>(query: &str, labels: &'a [String]) -> Option<&'a String> {
+    labels.iter().find(|label| *label == query).or_else(|| labels.iter().find(|label| same_label(label, query)))
 }
 
 #[cfg(test)]

@@ -16,12 +16,12 @@ use crate::scenario::spec::{
 };
 use crate::workload::config::{OperationKind, ReplicaOrder};
 
-/// The operations of a group in a whole run. A multi-get counts as its gets.
+/// The operation counts of a client group over a whole run. Each get of a multi-get counts separately.
 #[derive(Default)]
 pub(super) struct Load {
     pub operations: f64,
     pub writes: f64,
-    /// Requests at the busiest time, with hedges.
+    /// The peak number of requests in flight, including hedged requests.
     pub in_flight: f64,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct Pace<'a> {
     name_table: &'a NameTable,
     client_trip: f64,
     local_trip: f64,
-    /// The round trip between regions; 0 with one region.
+    /// The round-trip time between regions, or 0 if there is only one region.
     remote_trip: f64,
     /// The service times of a read and of a write.
     storage: [f64; 2],
@@ -45,7 +45,7 @@ struct Request {
     latency: f64,
     /// How long after the response its coordinator still waits for other regions.
     lingers_for: f64,
-    /// The inverse of the most requests that the cluster serves in a second.
+    /// The reciprocal of the cluster's maximum throughput in requests per second.
     busy_for: f64,
 }
 
@@ -55,10 +55,10 @@ impl<'a> Pace<'a> {
         let storage = &spec.cluster.storage;
         let mean = |dist| mean(dist, files);
         let table = network.round_trips.as_ref().and_then(|table| files.round_trips.get(&table.file));
-        let ways: Vec<f64> =
+        let one_way_delays: Vec<f64> =
             match (table.and_then(|table| table.one_way_delays(&name_table.regions).ok()), &network.between_regions) {
                 _ if name_table.regions.len() < 2 => Vec::new(),
-                (Some(ways), _) => ways.delays.iter().map(|(.., delay)| delay.as_secs()).collect(),
+                (Some(one_way_delays), _) => one_way_delays.delays.iter().map(|(.., delay)| delay.as_secs()).collect(),
                 (None, Some(delay)) => vec![mean(delay)],
                 (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
             };
@@ -69,7 +69,7 @@ impl<'a> Pace<'a> {
             name_table,
             client_trip: 2.0 * mean(network.client.as_ref().unwrap_or(&network.within_region)),
             local_trip: 2.0 * mean(&network.within_region),
-            remote_trip: 2.0 * ways.iter().sum::<f64>() / ways.len().max(1) as f64,
+            remote_trip: 2.0 * one_way_delays.iter().sum::<f64>() / one_way_delays.len().max(1) as f64,
             storage: [
                 mean(storage.cache.as_on().map_or(&storage.read, |cache| &cache.hit)),
                 if storage.buffer.as_on().is_some() { 0.0 } else { mean(&storage.write) },
@@ -83,54 +83,57 @@ impl<'a> Pace<'a> {
         if stop <= group.start {
             return Load::default();
         }
-        let lasts = Span(stop.0 - group.start.0).as_secs();
+        let active_secs = Span(stop.0 - group.start.0).as_secs();
         let sessions = f64::from(group.count);
         let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
-        let share = |weight: f64| weight / (get + update + remove + put + delete + write_then_read);
-        let reads = 1.0 - share(put + delete);
+        let fraction = |weight: f64| weight / (get + update + remove + put + delete + write_then_read);
+        let reads = 1.0 - fraction(put + delete);
         let mut writes = write_share(group);
-        let width = group.operations_per_arrival();
+        let fan_out = group.operations_per_arrival();
         let [read, write] = self.requests(group);
 
         // These times are per arrival. Each is at least one clock tick, which keeps rates finite.
-        let pause = share(write_then_read) * mean(&group.read_after, self.files);
+        let pause = fraction(write_then_read) * mean(&group.read_after, self.files);
         let latency = (reads * read.latency + writes * write.latency + pause).max(1e-9);
-        let lingers_for = reads * read.lingers_for + writes * write.lingers_for;
-        let busy_for = (reads + width - 1.0) * read.busy_for + writes * write.busy_for;
+        let linger_time = reads * read.lingers_for + writes * write.lingers_for;
+        let busy_time = (reads + fan_out - 1.0) * read.busy_for + writes * write.busy_for;
 
-        let rate_max = 1.0 / if group.one_at_a_time { busy_for.max(latency) } else { busy_for };
-        // Little's law. What an open group brings beyond the greatest rate is backlog.
-        let open_at = |rate: f64| rate.min(rate_max) * (latency + lingers_for);
-        let (arrivals, together) = match &group.arrival {
+        let max_rate = 1.0 / if group.one_at_a_time { busy_time.max(latency) } else { busy_time };
+        // Little's law. Open-loop arrivals above the maximum rate become backlog, which is not counted.
+        let concurrency_at = |rate: f64| rate.min(max_rate) * (latency + linger_time);
+        let (arrivals, concurrent) = match &group.arrival {
             Arrival::Open(open) => {
                 let rate = open.rate.per_second();
                 let factor = Factor::from_phases(&open.phases, group.start, stop);
-                (rate * lasts * factor.mean * self.scripted.mean, open_at(rate * factor.max * self.scripted.max))
+                (
+                    rate * active_secs * factor.mean * self.scripted.mean,
+                    concurrency_at(rate * factor.max * self.scripted.max),
+                )
             }
             Arrival::Closed(closed) => {
                 let think = mean(&closed.think, self.files);
-                let rate = (sessions / (think + latency)).min(rate_max);
+                let rate = (sessions / (think + latency)).min(max_rate);
                 let waiting = if group.one_at_a_time { 1.0 } else { (sessions - rate * think).max(0.0) };
-                (waiting + rate * lasts, waiting + rate * lingers_for)
+                (waiting + rate * active_secs, waiting + rate * linger_time)
             }
-            Arrival::Trace(how) => {
+            Arrival::Trace(arrival) => {
                 let rows;
-                (rows, writes) = self.replayed(group, how, stop).unwrap_or_default();
-                (rows, open_at(rows / lasts))
+                (rows, writes) = self.replayed(group, arrival, stop).unwrap_or_default();
+                (rows, concurrency_at(rows / active_secs))
             }
         };
-        let arrivals = group.operations.0.map_or(arrivals, |each| arrivals.min(each as f64 * sessions));
+        let arrivals = group.operations.0.map_or(arrivals, |per_session| arrivals.min(per_session as f64 * sessions));
         let is_hedged = match group.hedge {
             Hedge::Always => true,
             Hedge::After(delay) => delay.as_secs() < read.latency,
             Hedge::Never | Hedge::Percentile(_) => false,
         };
-        let hedges = if is_hedged { reads + width - 1.0 } else { 0.0 };
-        let in_flight = together.max(1.0).min(arrivals) * (width + hedges);
-        Load { operations: arrivals * width, writes: arrivals * writes, in_flight }
+        let hedges = if is_hedged { reads + fan_out - 1.0 } else { 0.0 };
+        let in_flight = concurrent.max(1.0).min(arrivals) * (fan_out + hedges);
+        Load { operations: arrivals * fan_out, writes: arrivals * writes, in_flight }
     }
 
-    /// A read and a write of a group.
+    /// Estimates the timing of a group's reads and writes.
     fn requests(&self, group: &ClientGroup) -> [Request; 2] {
         let cluster = &self.spec.cluster;
         let regions = self.name_table.regions.len().max(1) as u32;
@@ -146,49 +149,51 @@ impl<'a> Pace<'a> {
             .storage
             .workers_by_side()
             .map(|workers| if cluster.storage.workers_per != WorkersPer::Partition { workers } else { None });
-        let request = |answers: Answers, asked: u32, side: usize| {
+        let request = |responses: Answers, contacted: u32, side: usize| {
             let storage = self.storage[side];
             let workers = workers[side];
-            let is_local = answers.count <= n.div_ceil(regions)
-                || answers.level.is_some_and(|level| level.has_scope(Scope::Local));
+            let is_local = responses.count <= n.div_ceil(regions)
+                || responses.level.is_some_and(|level| level.has_scope(Scope::Local));
             let to_replicas = match group.routing {
                 _ if !is_local => self.remote_trip,
                 Routing::ClientDriven(_) => 0.0,
-                _ if answers.count > 1 => self.local_trip,
-                // A coordinator that is a replica answers by itself.
+                _ if responses.count > 1 => self.local_trip,
+                // A coordinator that is a replica needs no round trip.
                 Routing::RingAware(_) => 0.0,
                 Routing::LoadBalancer(_) => self.local_trip * (1.0 - f64::from(n) / nodes).max(0.0),
             };
             let cpu = cluster.cpu.as_secs();
             let timeout = group.timeout.0.unwrap_or(Span::MAX).as_secs();
-            let of_a_node = workers.map_or(0.0, |workers| storage / f64::from(workers)).max(cpu);
+            let node_busy_time = workers.map_or(0.0, |workers| storage / f64::from(workers)).max(cpu);
             Request {
                 latency: (to_coordinator + to_replicas + storage + cpu).min(timeout),
-                lingers_for: if is_local && asked > answers.count { self.remote_trip } else { 0.0 },
-                busy_for: of_a_node * f64::from(asked) / nodes,
+                lingers_for: if is_local && contacted > responses.count { self.remote_trip } else { 0.0 },
+                busy_for: node_busy_time * f64::from(contacted) / nodes,
             }
         };
         let [r, w] = Replicas::of(self.spec, self.name_table).answers(QuorumOverride::of_group(group));
-        let asked = if cluster.reads.ask == Fanout::All { n } else { r.count };
-        [request(r, asked, 0), request(w, n, 1)]
+        let contacted = if cluster.reads.ask == Fanout::All { n } else { r.count };
+        [request(r, contacted, 0), request(w, n, 1)]
     }
 
-    /// How many rows of its trace a group replays, and the share of writes in the trace.
-    fn replayed(&self, group: &ClientGroup, how: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
-        let once = TraceArrival { period: None, ..how.clone() };
-        let trace = TimedTrace::new(self.files.traces.get(&how.file)?, group).replayed(&once, Arc::default());
-        let before = |end: Span| trace.rows.partition_point(|row| trace.time(row, 0).is_none_or(|at| at.0 < end.0));
-        let rows = match how.period {
+    /// Returns the number of trace rows that a group replays, and the fraction of writes in the trace.
+    fn replayed(&self, group: &ClientGroup, arrival: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
+        let single_pass = TraceArrival { period: None, ..arrival.clone() };
+        let trace =
+            TimedTrace::new(self.files.traces.get(&arrival.file)?, group).replayed(&single_pass, Arc::default());
+        let rows_before =
+            |end: Span| trace.rows.partition_point(|row| trace.time(row, 0).is_none_or(|time| time.0 < end.0));
+        let rows = match arrival.period {
             Some(period) => {
-                trace.rows.len() as f64 * (stop.0 - group.start.0) as f64 * how.speed / period.0.max(1) as f64
+                trace.rows.len() as f64 * (stop.0 - group.start.0) as f64 * arrival.speed / period.0.max(1) as f64
             }
-            None => (before(stop) - before(group.start)) as f64,
+            None => (rows_before(stop) - rows_before(group.start)) as f64,
         };
         // Sampling blocks of rows keeps this fast, since it runs for each setting of a sweep. Sampling single rows
         // could alias with a periodic pattern.
-        let some = || trace.rows.chunks(100).step_by(trace.rows.len() / 2_000 + 1).flatten();
-        let writes = some().filter(|row| row.operation != OperationKind::Get).count();
-        Some((rows, writes as f64 / some().count().max(1) as f64))
+        let sampled_rows = || trace.rows.chunks(100).step_by(trace.rows.len() / 2_000 + 1).flatten();
+        let writes = sampled_rows().filter(|row| row.operation != OperationKind::Get).count();
+        Some((rows, writes as f64 / sampled_rows().count().max(1) as f64))
     }
 }
 
@@ -199,7 +204,7 @@ fn load_phase(step: &Step) -> Option<Phase> {
     Some(Phase { from, for_: step.for_.unwrap_or(Span::MAX), every, factor: load.factor })
 }
 
-/// By how much phases multiply a rate, if they do not overlap.
+/// The mean and maximum factor by which phases multiply a rate, assuming that they do not overlap.
 struct Factor {
     mean: f64,
     max: f64,
@@ -212,14 +217,15 @@ impl Factor {
         let mut max = 1.0;
         for phase in phases {
             let every = phase.every.unwrap_or(Span::MAX).0.max(1);
-            let until = |end: Span| {
+            let active_time_before = |end: Span| {
                 let time = end.0.saturating_sub(phase.from.0);
                 time / every * phase.for_.0.min(every) + (time % every).min(phase.for_.0)
             };
-            let share = (until(stop) - until(start)) as f64 / (stop.0 - start.0).max(1) as f64;
-            if share > 0.0 {
-                sum += share * phase.factor;
-                covered += share;
+            let fraction =
+                (active_time_before(stop) - active_time_before(start)) as f64 / (stop.0 - start.0).max(1) as f64;
+            if fraction > 0.0 {
+                sum += fraction * phase.factor;
+                covered += fraction;
                 max = phase.factor.max(max);
             }
         }
@@ -227,7 +233,8 @@ impl Factor {
     }
 }
 
-/// The mean of a distribution, or its median if the mean is infinite. An invalid distribution is reported elsewhere.
+/// Returns the mean of a distribution in seconds, or its median if the mean is infinite. Returns 0 for an invalid
+/// distribution, which is reported elsewhere.
 fn mean(dist: &DistSpec<Span>, files: &Files) -> f64 {
     let Some(dist) = typical(dist, files).ok().filter(|dist| dist.check().is_ok()) else { return 0.0 };
     let mean = Some(dist.mean()).filter(|mean| mean.is_finite()).unwrap_or_else(|| dist.quantile(0.5));

@@ -1,16 +1,16 @@
-//! How the operations of a group fall on its keys.
+//! Models how the operations of a client group are distributed over its keys.
 
 use crate::kernel::math;
 use crate::scenario::spec::{ClientGroup, KeyChoice};
 
-/// The ranks that `scrambled` hashes onto the keys.
+/// The number of ranks that `scrambled` hashes onto the keys.
 const SCRAMBLED_RANKS: f64 = 1e10;
 
-/// Bands of about equally popular keys: how many they are, and their share of the operations.
+/// Bands of roughly equally popular keys, each as a key count and a fraction of the operations.
 pub(super) struct Popularity(Vec<(f64, f64)>);
 
 impl Popularity {
-    /// The popularity of a group's `keys` keys. `latest` counts as uniform, because its writes cycle through all keys.
+    /// Models a group with `keys` keys. `latest` counts as uniform, because its writes cycle through all keys.
     pub fn from_group(group: &ClientGroup, keys: f64) -> Popularity {
         Popularity(match &group.keys {
             KeyChoice::Zipf(zipf) => octaves(if group.scrambled { SCRAMBLED_RANKS } else { keys }, zipf.exponent),
@@ -21,16 +21,16 @@ impl Popularity {
         })
     }
 
-    /// The number of operations that leave state behind, if at most `per_key` operations on each key do.
+    /// Returns the number of operations that leave state behind, if at most `per_key` operations on each key do.
     pub fn capped(&self, operations: f64, per_key: f64) -> f64 {
-        self.0.iter().map(|(keys, share)| (keys * per_key).min(operations * share)).sum()
+        self.0.iter().map(|(keys, fraction)| (keys * per_key).min(operations * fraction)).sum()
     }
 }
 
-/// The ranks 1, 2 to 3, 4 to 7 and so on of a power law.
+/// Splits a power law into bands of doubling size: rank 1, ranks 2 to 3, ranks 4 to 7, and so on.
 fn octaves(ranks: f64, exponent: f64) -> Vec<(f64, f64)> {
-    let firsts = std::iter::successors(Some(1.0), |first| Some(2.0 * first)).take_while(|first| *first <= ranks);
-    let bands = firsts.map(|first: f64| {
+    let first_ranks = std::iter::successors(Some(1.0), |first| Some(2.0 * first)).take_while(|first| *first <= ranks);
+    let bands = first_ranks.map(|first: f64| {
         let keys = first.min(ranks - first + 1.0);
         (keys, keys * math::pow(first + (keys - 1.0) / 2.0, -exponent))
     });

@@ -42,7 +42,7 @@ impl Bases {
         }
     }
 
-    /// Warns about each distribution whose percentiles come from several files, since an inherited tail is easy to miss.
+    /// Warns about distributions whose percentiles come from several files, since an inherited tail is easily missed.
     fn note_inherited_percentiles(&mut self, node: &Node, locations: &Written, shapes: &Shapes, path: &str) {
         // Lists are replaced as a whole, so their contents come from one file.
         let Value::Map(entries) = &node.value else { return };

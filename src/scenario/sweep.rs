@@ -80,7 +80,7 @@ pub(crate) fn axis_at<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'
     if path.contains('.') { axis_with_path(path, axes) } else { None }
 }
 
-/// Resolves the name or the path of an axis to its name. A name takes precedence, and unknown text is returned as it is.
+/// Resolves the name or path of an axis to its name. A name takes precedence, and unknown text is returned unchanged.
 pub(crate) fn resolve_axis(name_or_path: &str, base: &Spec) -> String {
     if axis_called(name_or_path, base.sweep.axes.iter().map(|axis| &*axis.name)).is_some() {
         return name_or_path.into();

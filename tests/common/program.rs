@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use serde_json::Value as Json;
+
 use super::{Folder, root};
 
 /// The program of this build.
@@ -105,6 +107,61 @@ fn mentions(said: &str, part: &str) -> bool {
     said.contains(part) || said.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
 }
 
+/// Whether `text` contains all `parts`, in any order. Numbers match only as a whole: `3` is not in `30`, `3.5` or `n3`.
+pub fn has_all(text: &str, parts: &[&str]) -> bool {
+    let with_slashes = text.replace(std::path::MAIN_SEPARATOR, "/");
+    parts.iter().all(|part| has_part(text, part) || has_part(&with_slashes, part))
+}
+
+fn has_part(text: &str, part: &str) -> bool {
+    text.match_indices(part).any(|(start, _)| !splits_number(text, start) && !splits_number(text, start + part.len()))
+}
+
+/// Whether a byte offset lies inside a number such as `1,250.5`, or before the digits of a name such as `n3`.
+fn splits_number(text: &str, offset: usize) -> bool {
+    match text.as_bytes().split_at(offset) {
+        ([.., b'0'..=b'9', b'.' | b','], [b'0'..=b'9', ..]) => true,
+        ([.., b'0'..=b'9'], [b'.' | b',', b'0'..=b'9', ..]) => true,
+        ([.., previous], [b'0'..=b'9', ..]) => previous.is_ascii_alphanumeric(),
+        _ => false,
+    }
+}
+
+#[track_caller]
+pub fn assert_has_all(text: &str, parts: &[&str]) {
+    assert!(has_all(text, parts), "not all of {parts:?} are in: {text}");
+}
+
+/// Whether one line of `output` [contains all](has_all) `parts`. A wrapped line counts as one, and runs of spaces as one
+/// space.
+pub fn has_line(output: &str, parts: &[&str]) -> bool {
+    unwrapped_lines(output).iter().any(|line| has_all(line, parts))
+}
+
+#[track_caller]
+pub fn assert_line(output: &str, parts: &[&str]) {
+    assert!(has_line(output, parts), "no line has all of {parts:?}:\n{output}");
+}
+
+/// Joins each indented line to the previous one if its first word would not have fitted there.
+fn unwrapped_lines(output: &str) -> Vec<String> {
+    // The program wraps at 100 columns, and keeps a unit such as ` min` with its number.
+    const WIDTH: usize = 100 - " min".len();
+
+    let mut lines: Vec<String> = Vec::new();
+    let mut previous_width = 0;
+    for line in output.lines() {
+        let first_word = line.split_whitespace().next().unwrap_or_default();
+        let is_continuation = line.starts_with(' ') && previous_width + 1 + first_word.chars().count() > WIDTH;
+        match lines.last_mut() {
+            Some(last) if is_continuation => last.push_str(line),
+            _ => lines.push(line.to_string()),
+        }
+        previous_width = line.chars().count();
+    }
+    lines.iter().map(|line| one_line(line)).collect()
+}
+
 /// Commands that run in the folder. Their arguments are separated by spaces.
 impl Folder {
     pub fn command(&self, arguments: &str) -> Command {
@@ -126,6 +183,31 @@ impl Folder {
     #[track_caller]
     pub fn refused(&self, arguments: &str, code: i32, says: &str) {
         refused(&self.run(arguments), code, says);
+    }
+
+    /// Like [`Folder::refused`], for an error message that must contain all `parts` in one line.
+    #[track_caller]
+    pub fn refused_with(&self, arguments: &str, code: i32, parts: &[&str]) {
+        let output = self.run(arguments);
+        refused(&output, code, "");
+        assert_line(&text(&output.stderr), parts);
+    }
+
+    /// Asserts the exit status. Returns [both streams](printed) with their line breaks, for [`assert_line`].
+    #[track_caller]
+    pub fn screen(&self, arguments: &str, code: i32) -> String {
+        let output = self.run(arguments);
+        let screen = printed(&output);
+        assert_eq!(status(&output), code, "{arguments}: {screen}");
+        screen
+    }
+
+    /// Runs a command with `--format json`, asserts the exit status, and parses standard output.
+    #[track_caller]
+    pub fn json_output(&self, arguments: &str, code: i32) -> Json {
+        let output = self.run(&format!("{arguments} --format json"));
+        assert_eq!(status(&output), code, "{arguments}: {}", printed(&output));
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{arguments}: {error}"))
     }
 
     /// Asserts the exit status and that all of `says` is printed. Returns both streams in one line.

@@ -12,19 +12,20 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Spec, ValueOrigin};
 use crate::workload::OpKind;
 
-pub(super) fn all(problem: &Problem<'_>, found: &SearchResult) -> impl Iterator<Item = Warning> {
-    let of_ranges = if problem.free.is_empty() { [None, None] } else { [delays(problem), conditions(problem)] };
-    of_ranges.into_iter().chain([regions(problem, found)]).flatten()
+pub(super) fn all(problem: &Problem<'_>, search_result: &SearchResult) -> impl Iterator<Item = Warning> {
+    let range_warnings = if problem.free.is_empty() { [None, None] } else { [delays(problem), conditions(problem)] };
+    range_warnings.into_iter().chain([regions(problem, search_result)]).flatten()
 }
 
-/// Warns of assumed delays that affect the measurements but are not fitted.
+/// Warns about assumed delays that affect the measurements but are not fitted.
 fn delays(problem: &Problem<'_>) -> Option<Warning> {
-    let is_held = |delay: &Delay| problem.free.iter().all(|(free, _)| free != delay);
-    let held = Delay::of_scenario(problem.spec)
+    let is_fixed = |delay: &Delay| problem.free.iter().all(|(free, _)| free != delay);
+    let fixed_paths = Delay::of_scenario(problem.spec)
         .filter(|delay| is_used(problem, delay))
-        .filter(is_held)
+        .filter(is_fixed)
         .map(|delay| delay.to_string());
-    let assumed: Vec<String> = held.filter(|path| problem.spec.origin_of(path) == Some(ValueOrigin::Assumed)).collect();
+    let assumed: Vec<String> =
+        fixed_paths.filter(|path| problem.spec.origin_of(path) == Some(ValueOrigin::Assumed)).collect();
     let text = format!(
         "the ranges do not cover these assumed delays, so the truth may lie far outside them: {}. Add them to --free, \
          or measure them and pass them with --set",
@@ -33,7 +34,7 @@ fn delays(problem: &Problem<'_>) -> Option<Warning> {
     (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
 }
 
-/// Whether the measured operations wait for a delay.
+/// Returns whether any measured operation waits for `delay`.
 fn is_used(problem: &Problem<'_>, delay: &Delay) -> bool {
     let mut kinds = (0..problem.measured.len()).map(|series| problem.kind(series));
     match delay {
@@ -45,13 +46,13 @@ fn is_used(problem: &Problem<'_>, delay: &Delay) -> bool {
     }
 }
 
-/// Whether a region has several nodes.
+/// Returns whether any region has more than one node.
 fn has_neighbours(spec: &Spec) -> bool {
     let nodes = NameTable::of(spec).nodes;
     nodes.iter().map(|node| &node.region).collect::<BTreeSet<_>>().len() < nodes.len()
 }
 
-/// Warns of an assumed cluster size, N, R, W or load, unless the measurements' labels give the real value.
+/// Warns about an assumed cluster size, N, R, W or load, unless the measurements' labels give the real value.
 fn conditions(problem: &Problem<'_>) -> Option<Warning> {
     let is_used = |path: &&str| match *path {
         "cluster.replication.r" => lacks_level(problem, true),
@@ -68,22 +69,22 @@ fn conditions(problem: &Problem<'_>) -> Option<Warning> {
     (!assumed.is_empty()).then(|| warning(WarningKind::Assumed, text))
 }
 
-/// Whether a measurement of reads, or of writes, does not name its level.
+/// Returns whether any measurement of reads (or of writes, unless `is_read`) omits its consistency level.
 fn lacks_level(problem: &Problem<'_>, is_read: bool) -> bool {
-    problem.measured.iter().enumerate().any(|(number, series)| {
-        let kind = problem.kind(number);
+    problem.measured.iter().enumerate().any(|(index, series)| {
+        let kind = problem.kind(index);
         (kind == OpKind::Get) == is_read && series.setup.level_for(kind).is_none()
     })
 }
 
 /// Warns if regions differ widely in latency. A node or a load generator sees the requests of only one region. To match
 /// those with the requests of all regions, a fit would wrongly shrink the delays between regions.
-fn regions(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
+fn regions(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
     const RATIO_MIN: f64 = 1.5;
     problem.series_indices.iter().enumerate().find_map(|(series, &(condition, selection_index))| {
-        let all = || found.start[condition].by_region(selection_index);
-        let (fast, fast_ms) = all().min_by(|left, right| left.1.total_cmp(&right.1))?;
-        let (slow, slow_ms) = all().max_by(|left, right| left.1.total_cmp(&right.1))?;
+        let region_means = || search_result.start[condition].by_region(selection_index);
+        let (fast, fast_ms) = region_means().min_by(|left, right| left.1.total_cmp(&right.1))?;
+        let (slow, slow_ms) = region_means().max_by(|left, right| left.1.total_cmp(&right.1))?;
         (slow_ms > RATIO_MIN * fast_ms).then(|| {
             let names = NameTable::of(problem.spec).regions;
             let text = format!(

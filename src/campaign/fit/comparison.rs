@@ -22,19 +22,21 @@ impl Problem<'_> {
     /// result.
     ///
     /// # Errors
-    /// The driver fails.
+    /// Fails if the driver fails.
     pub fn compare(
         &self,
-        Solution { mut found, forecasts }: Solution,
+        Solution { found: mut search_result, forecasts }: Solution,
         driver: &dyn Driver,
     ) -> Result<Fitted, FitError> {
         let Forecasts { all: forecasts, saturated } = forecasts;
-        let fits: Vec<_> = found.fits.iter().map(|parameters| self.results(parameters)).collect();
-        let latencies =
-            found.compared.take().map_or_else(|| driver.simulate(&self.for_comparison(&found.fits[0])), Ok)?;
+        let fits: Vec<_> = search_result.fits.iter().map(|parameters| self.results(parameters)).collect();
+        let latencies = search_result
+            .compared
+            .take()
+            .map_or_else(|| driver.simulate(&self.for_comparison(&search_result.fits[0])), Ok)?;
         let mut delays = Vec::new();
-        for (number, (delay, _)) in self.free.iter().enumerate() {
-            let values: Vec<_> = fits.iter().map(|fit| fit[number].clone()).collect();
+        for (index, (delay, _)) in self.free.iter().enumerate() {
+            let values: Vec<_> = fits.iter().map(|fit| fit[index].clone()).collect();
             let dists = values.iter().map(|value| typical(value, self.files)).collect::<Result<Vec<_>, _>>()?;
             let medians: Vec<f64> = dists.iter().map(|dist| dist.quantile(0.5) / 1e6).collect();
             let p50_ms = medians[0];
@@ -42,40 +44,44 @@ impl Problem<'_> {
             let p50_range_ms = if fits.len() > 1 { Some(range(&medians)) } else { None };
             let uncertainty = p50_range_ms.map_or(f64::INFINITY, |range| spread_factor(p50_ms, range));
             let path = delay.to_string();
-            let matters = found.depends_on(self.parameter_ranges()[number].clone());
+            let matters = search_result.depends_on(self.parameter_ranges()[index].clone());
             delays.push(FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, matters, values });
         }
         let series = (0..self.measured.len()).map(|series| self.series(series, &latencies)).collect();
         let advice = forecast::advice(&forecasts, self.last_fraction());
-        let notes = self.notes(found.evaluations);
+        let notes = self.notes(search_result.evaluations);
         let mut fitted = Fitted { delays, series, forecasts, advice, warnings: Vec::new(), notes };
-        fitted.warnings = warnings::all(self, &found, &fitted, &latencies, &saturated);
+        fitted.warnings = warnings::all(self, &search_result, &fitted, &latencies, &saturated);
         Ok(fitted)
     }
 
-    /// The tolerated error of the logarithm of each measured quantile and mean, given an evaluation.
+    /// Computes the tolerance for the logarithmic error of each measured quantile and mean.
     ///
     /// # Errors
-    /// The evaluation has too few requests of a series.
+    /// Fails if `latencies` has too few requests for a series.
     pub(super) fn tolerances(&self, latencies: &[Latencies]) -> Result<Vec<f64>, InputError> {
         const COUNT_MIN: usize = 50;
         let mut tolerances = Vec::new();
-        for (number, (series, &(condition, selection_index))) in
+        for (series_index, (series, &(condition, selection_index))) in
             self.measured.iter().zip(&self.series_indices).enumerate()
         {
             let simulated = latencies[condition].count(selection_index);
             if simulated < COUNT_MIN {
-                let name = self.name(number);
+                let name = self.name(series_index);
                 let source = &series.source;
                 let reason = format!("the scenario makes too few requests to compare with the {name} of {source}");
                 return Err(InputError::new(reason).hint("check `mix`, `arrival` and `warmup`, or raise --samples"));
             }
             let inverse_count = 1.0 / simulated as f64 + series.count.map_or(0.0, |count| 1.0 / count.max(1) as f64);
-            tolerances.extend(series.points.iter().enumerate().map(|(at, &(fraction, value))| {
-                let of_normal =
+            tolerances.extend(series.points.iter().enumerate().map(|(point_index, &(fraction, value))| {
+                let standard_error =
                     sqrt(fraction * (1.0 - fraction) * inverse_count) / normal_density(normal_quantile(fraction));
-                let of_model = if fraction > 0.995 { 0.05 } else { 0.02 };
-                let parts = [of_model, steepness(&series.points, at) * of_normal, series.rounding_error(value)];
+                let model_error = if fraction > 0.995 { 0.05 } else { 0.02 };
+                let parts = [
+                    model_error,
+                    steepness(&series.points, point_index) * standard_error,
+                    series.rounding_error(value),
+                ];
                 sqrt(parts.iter().map(|part| part * part).sum())
             }));
             if let Some(mean) = series.mean {
@@ -111,7 +117,7 @@ impl Problem<'_> {
         let measured = &self.measured[series];
         let (condition, selection_index) = self.series_indices[series];
         let simulated = |fraction: f64| latencies[condition].quantile_ms(selection_index, fraction);
-        let compared = |&(fraction, value): &(f64, Span)| ComparedQuantile {
+        let compare_quantile = |&(fraction, value): &(f64, Span)| ComparedQuantile {
             fraction,
             measured_ms: measured.midpoint_ns(value) / 1e6,
             bucket_ms: measured.bucket_bounds_ms(value),
@@ -129,7 +135,7 @@ impl Problem<'_> {
             level: measured.setup.level_for(self.kind(series)).map(String::from),
             rate: measured.setup.rate.clone(),
             is_at_coordinator: measured.measured_at == MeasurementPoint::Coordinator,
-            quantiles: measured.points.iter().map(compared).collect(),
+            quantiles: measured.points.iter().map(compare_quantile).collect(),
             mean: measured.mean.map(|mean| ComparedMean {
                 measured_ms: mean.as_ms(),
                 simulated_ms: latencies[condition].mean_ns(selection_index) / 1e6,
@@ -138,7 +144,7 @@ impl Problem<'_> {
         }
     }
 
-    /// The highest quantile that every measured series has.
+    /// Returns the highest quantile that every measured series reaches.
     fn last_fraction(&self) -> f64 {
         self.measured.iter().filter_map(|series| series.points.last()).map(|point| point.0).fold(1.0, f64::min)
     }
@@ -170,24 +176,24 @@ impl Problem<'_> {
     }
 }
 
-/// The sampling error takes the standard deviation of a latency to equal its mean.
+/// Returns the tolerance for a mean. Its sampling error assumes that a latency's standard deviation equals its mean.
 fn tolerance_of_mean(series: &LatencySeries, mean: Span, inverse_count: f64) -> f64 {
     const OF_MODEL: f64 = 0.02;
     // Tools that count in buckets of a millisecond still sum the exact latencies.
     let is_rounded = matches!(series.resolution, Resolution::Step(step) if step < Span::from_ms(1));
-    let of_rounding = if is_rounded { series.rounding_error(mean) } else { 0.0 };
-    let of_slowest = match (series.max, series.count) {
+    let rounding_error = if is_rounded { series.rounding_error(mean) } else { 0.0 };
+    let outlier_error = match (series.max, series.count) {
         (Some(max), Some(count @ 1..)) => max.as_ms() / count as f64 / mean.as_ms(),
         _ => 0.0,
     };
-    sqrt(OF_MODEL * OF_MODEL + inverse_count + of_rounding * of_rounding + of_slowest * of_slowest)
+    sqrt(OF_MODEL * OF_MODEL + inverse_count + rounding_error * rounding_error + outlier_error * outlier_error)
 }
 
-/// The slope of ln(latency) against the normal quantile at point `at`, taken on its steeper side. The slope is large at
-/// a knee of the distribution.
-fn steepness(points: &[(f64, Span)], at: usize) -> f64 {
+/// Returns the slope of ln(latency) against the normal quantile at point `index`, taken on its steeper side. The slope
+/// is large at a knee of the distribution.
+fn steepness(points: &[(f64, Span)], index: usize) -> f64 {
     const LEAST: f64 = 0.25;
-    let slopes = points[at.saturating_sub(1)..points.len().min(at + 2)].windows(2).map(|ends| {
+    let slopes = points[index.saturating_sub(1)..points.len().min(index + 2)].windows(2).map(|ends| {
         ln(ends[1].1.0 as f64 / ends[0].1.0 as f64) / (normal_quantile(ends[1].0) - normal_quantile(ends[0].0))
     });
     slopes.fold(LEAST, f64::max)

@@ -6,14 +6,14 @@ use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{DistSpec, Spec};
 
-/// A delay of a scenario.
+/// Identifies a network or storage delay in a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Delay {
     WithinRegion,
     WithinRack,
     BetweenRegions,
     Client,
-    /// The entry of `network.links` with this number.
+    /// The entry of `network.links` with this index.
     Link(usize),
     Read,
     Write,
@@ -28,29 +28,29 @@ const PATHS: [(&str, Delay); 6] = [
     ("cluster.storage.write", Delay::Write),
 ];
 
-/// The names that stand for several delays.
+/// Names that select several delays.
 const GROUPS: [&str; 2] = ["network", "storage"];
 
 impl Delay {
-    /// The names that [`Delay::named`] takes in every scenario.
+    /// Returns the names that [`Delay::resolve`] accepts in every scenario.
     pub fn names() -> impl Iterator<Item = &'static str> {
         GROUPS.into_iter().chain(PATHS.map(|(path, _)| path))
     }
 
-    /// The delays that every scenario may have, and those of this one's links.
+    /// Returns the delays common to all scenarios, followed by the link delays in `spec`.
     pub(super) fn of_scenario(spec: &Spec) -> impl Iterator<Item = Delay> {
         let links = spec.network.links.iter().enumerate().filter(|(_, link)| link.delay.is_some());
-        PATHS.iter().map(|(_, delay)| *delay).chain(links.map(|(number, _)| Delay::Link(number)))
+        PATHS.iter().map(|(_, delay)| *delay).chain(links.map(|(index, _)| Delay::Link(index)))
     }
 
-    /// The delays that a path or the name of a group stands for.
+    /// Resolves a path or a group name to its delays.
     ///
     /// # Errors
-    /// The scenario has no such delay.
+    /// Fails if the scenario has no such delay.
     pub fn named(name: &str, spec: &Spec) -> Result<Vec<Delay>, InputError> {
         let network = &spec.network;
-        let all: Vec<Delay> = Delay::of_scenario(spec).collect();
-        match all.iter().find(|delay| delay.to_string() == name) {
+        let delays: Vec<Delay> = Delay::of_scenario(spec).collect();
+        match delays.iter().find(|delay| delay.to_string() == name) {
             Some(Delay::BetweenRegions) if network.round_trips.is_some() => {
                 Err(InputError::new(format!("{name} cannot be free, since network.round_trips gives these delays")))
             }
@@ -58,17 +58,17 @@ impl Delay {
             None if name == "storage" => Ok(vec![Delay::Read, Delay::Write]),
             None if name == "network" => {
                 let is_between_nodes = |delay: &Delay| !delay.is_storage() && *delay != Delay::Client;
-                Ok(all.into_iter().filter(|delay| is_between_nodes(delay) && delay.own(spec).is_some()).collect())
+                Ok(delays.into_iter().filter(|delay| is_between_nodes(delay) && delay.own(spec).is_some()).collect())
             }
             None => {
-                let paths: Vec<String> = all.iter().map(Delay::to_string).collect();
+                let paths: Vec<String> = delays.iter().map(Delay::to_string).collect();
                 let known = GROUPS.into_iter().chain(paths.iter().map(String::as_str));
                 Err(InputError::new(format!("{name:?} is no delay that can be free")).suggest(name, known))
             }
         }
     }
 
-    /// Whether it is a service time.
+    /// Returns whether this delay is a storage service time.
     pub fn is_storage(self) -> bool {
         matches!(self, Delay::Read | Delay::Write)
     }
@@ -80,13 +80,13 @@ impl Delay {
             Delay::WithinRack => network.within_rack.as_ref(),
             Delay::BetweenRegions => network.between_regions.as_ref(),
             Delay::Client => network.client.as_ref(),
-            Delay::Link(number) => network.links[number].delay.as_ref(),
+            Delay::Link(index) => network.links[index].delay.as_ref(),
             Delay::Read => Some(&spec.cluster.storage.read),
             Delay::Write => Some(&spec.cluster.storage.write),
         }
     }
 
-    /// This delay's distribution in `spec`, or `network.within_region` if it is not set.
+    /// Returns this delay's distribution in `spec`, or `network.within_region` if it is not set.
     pub(super) fn get(self, spec: &Spec) -> &DistSpec<Span> {
         self.own(spec).unwrap_or(&spec.network.within_region)
     }
@@ -98,18 +98,18 @@ impl Delay {
             Delay::WithinRack => network.within_rack = Some(value),
             Delay::BetweenRegions => network.between_regions = Some(value),
             Delay::Client => network.client = Some(value),
-            Delay::Link(number) => network.links[number].delay = Some(value),
+            Delay::Link(index) => network.links[index].delay = Some(value),
             Delay::Read => spec.cluster.storage.read = value,
             Delay::Write => spec.cluster.storage.write = value,
         }
     }
 }
 
-/// Its path in a scenario.
+/// Formats the delay as its path in a scenario.
 impl fmt::Display for Delay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Delay::Link(number) => write!(f, "network.links.{number}.delay"),
+            Delay::Link(index) => write!(f, "network.links.{index}.delay"),
             _ => f.write_str(PATHS.iter().find(|(_, delay)| delay == self).map_or("", |(path, _)| path)),
         }
     }

@@ -1,4 +1,4 @@
-//! Least squares by the method of Levenberg and Marquardt, with Broyden's update of the derivatives.
+//! A Levenberg-Marquardt least-squares optimizer with Broyden updates of the Jacobian.
 //!
 //! The optimizer only proposes parameters and receives their errors; the caller runs the simulations. Errors are in
 //! units of their tolerance, and the prior is a standard normal distribution.
@@ -13,7 +13,7 @@ const RADIUS_MAX: f64 = 1.0;
 /// not distort the fit of the others.
 const LINEAR_FROM: f64 = 3.0;
 
-/// Parameters with their errors.
+/// A parameter vector and its errors.
 #[derive(Clone, Debug)]
 pub(super) struct Estimate {
     pub parameters: Vec<f64>,
@@ -22,32 +22,34 @@ pub(super) struct Estimate {
 
 pub(super) struct Descent {
     pub best: Estimate,
-    /// The latest estimate, if it is worse than `best`. The search continues from it, since in a curved valley the next
-    /// steps may descend further ahead.
+    /// The latest evaluation, if it is worse than `best`. The search continues from it, since in a curved valley the
+    /// next steps may descend further ahead.
     uphill: Option<Estimate>,
     /// The Jacobian, with a row for each error and a column for each parameter.
     derivatives: Matrix,
-    /// The errors that are aimed at, and the centre of the prior.
+    /// The target errors, and the mean of the prior.
     goal: Estimate,
+    /// The trust radius: the largest change of any parameter in the next step.
     radius: f64,
 }
 
 impl Descent {
-    pub fn new(start: Estimate, derivatives: Matrix, goal: Estimate) -> Descent {
-        Descent { best: start, uphill: None, derivatives, goal, radius: RADIUS_MAX }
+    pub fn new(start: Estimate, jacobian: Matrix, target: Estimate) -> Descent {
+        Descent { best: start, uphill: None, derivatives: jacobian, goal: target, radius: RADIUS_MAX }
     }
 
-    pub fn cost(&self, estimate: &Estimate) -> f64 {
-        let moved = difference(&estimate.parameters, &self.goal.parameters);
-        difference(&estimate.errors, &self.goal.errors).into_iter().map(loss).sum::<f64>() + dot(&moved, &moved)
+    pub fn cost(&self, evaluation: &Estimate) -> f64 {
+        let displacement = difference(&evaluation.parameters, &self.goal.parameters);
+        difference(&evaluation.errors, &self.goal.errors).into_iter().map(loss).sum::<f64>()
+            + dot(&displacement, &displacement)
     }
 
-    /// The parameters to try next; `None` if the expected gain is within the noise.
+    /// Returns the parameters to try next, or `None` if the expected gain is within the noise.
     pub fn proposal(&self) -> Option<Vec<f64>> {
         const GAIN_MIN: f64 = 0.2;
-        let from = self.uphill.as_ref().unwrap_or(&self.best);
-        let errors = difference(&from.errors, &self.goal.errors);
-        let mut downhill = difference(&self.goal.parameters, &from.parameters);
+        let current = self.uphill.as_ref().unwrap_or(&self.best);
+        let errors = difference(&current.errors, &self.goal.errors);
+        let mut downhill = difference(&self.goal.parameters, &current.parameters);
         let mut rows = Matrix::new();
         for (row, error) in self.derivatives.iter().zip(errors) {
             for (sum, entry) in downhill.iter_mut().zip(row) {
@@ -60,36 +62,36 @@ impl Descent {
             (0..40).map(|doublings| NormalEquations::new(&rows, (1_u64 << doublings) as f64).solve(&downhill));
         let step = steps.find(|step| max_abs(step) <= self.radius)?;
         if dot(&step, &downhill) > GAIN_MIN {
-            Some(from.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
+            Some(current.parameters.iter().zip(step).map(|(parameter, step)| parameter + step).collect())
         } else {
             None
         }
     }
 
-    /// Updates the derivatives and the step size with the errors that a proposal gave.
+    /// Updates the Jacobian and the trust radius from the evaluation of a proposal.
     pub fn learn(&mut self, next: Estimate) {
         /// A shorter step shows mostly noise.
         const SQUARED_STEP_MIN: f64 = 0.01;
-        let from = self.uphill.as_ref().unwrap_or(&self.best);
+        let current = self.uphill.as_ref().unwrap_or(&self.best);
         let cost = self.cost(&next);
-        let least = self.cost(&self.best);
-        let is_down = cost < self.cost(from);
-        // A step into overload says nothing about the slopes here.
-        let is_overloaded = cost > 300.0 + 10.0 * least;
-        let step = difference(&next.parameters, &from.parameters);
+        let best_cost = self.cost(&self.best);
+        let is_downhill = cost < self.cost(current);
+        // A step into overload says nothing about the local slopes.
+        let is_overloaded = cost > 300.0 + 10.0 * best_cost;
+        let step = difference(&next.parameters, &current.parameters);
         if !is_overloaded {
-            for (row, change) in self.derivatives.iter_mut().zip(difference(&next.errors, &from.errors)) {
-                let surprise = (change - dot(row, &step)) / (dot(&step, &step) + SQUARED_STEP_MIN);
+            for (row, change) in self.derivatives.iter_mut().zip(difference(&next.errors, &current.errors)) {
+                let correction = (change - dot(row, &step)) / (dot(&step, &step) + SQUARED_STEP_MIN);
                 for (entry, step) in row.iter_mut().zip(&step) {
-                    *entry += surprise * step;
+                    *entry += correction * step;
                 }
             }
         }
-        if cost < least {
+        if cost < best_cost {
             self.best = next;
             self.uphill = None;
             self.radius = RADIUS_MAX.min(1.5 * self.radius);
-        } else if is_down {
+        } else if is_downhill {
             self.uphill = Some(next);
         } else {
             self.radius = 0.6 * max_abs(&step);
@@ -121,19 +123,19 @@ mod tests {
 
     #[test]
     fn where_only_a_sum_is_measured_the_prior_decides_its_parts() {
-        // e^x + e^y is 2 within 2 %. The point of that curve which is nearest to (1, -1) is (0.511, -1.099).
-        let estimate = |parameters: Vec<f64>| Estimate {
+        // The measurement says that e^x + e^y is 2, within 2 %. On that curve, (0.511, -1.099) is nearest to (1, -1).
+        let evaluate = |parameters: Vec<f64>| Estimate {
             errors: vec![50.0 * ln((exp(parameters[0]) + exp(parameters[1])) / 2.0)],
             parameters,
         };
-        let goal = Estimate { parameters: vec![1.0, -1.0], errors: vec![0.0] };
-        let mut descent = Descent::new(estimate(vec![0.0, 0.0]), vec![vec![25.0, 25.0]], goal);
+        let target = Estimate { parameters: vec![1.0, -1.0], errors: vec![0.0] };
+        let mut optimizer = Descent::new(evaluate(vec![0.0, 0.0]), vec![vec![25.0, 25.0]], target);
         for _ in 0..8 {
-            if let Some(parameters) = descent.proposal() {
-                descent.learn(estimate(parameters));
+            if let Some(parameters) = optimizer.proposal() {
+                optimizer.learn(evaluate(parameters));
             }
         }
-        let Estimate { parameters, errors } = &descent.best;
+        let Estimate { parameters, errors } = &optimizer.best;
         assert!(errors[0].abs() < 1.0 && max_abs(&difference(parameters, &[0.511, -1.099])) < 0.3, "{parameters:?}");
     }
 }

@@ -13,7 +13,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::workload::OpKind;
 
-/// The quantiles of a forecast.
+/// The quantiles that are forecast.
 pub const FORECAST: [f64; 3] = [0.5, 0.95, 0.99];
 
 #[derive(Default)]
@@ -23,15 +23,15 @@ pub(super) struct Forecasts {
     pub saturated: Vec<(&'static str, usize)>,
 }
 
-/// Simulates each fit at each of these levels. An interruption leaves no forecasts.
+/// Simulates each fit at each of `levels`. Returns no forecasts if interrupted.
 pub(super) fn forecasts(
     problem: &Problem<'_>,
     levels: &[(&'static str, Spec)],
-    found: &mut SearchResult,
+    search_result: &mut SearchResult,
     driver: &dyn Driver,
 ) -> Result<Forecasts, FitError> {
     let mut forecasts = Forecasts::default();
-    if found.fits.len() > 1 {
+    if search_result.fits.len() > 1 {
         for (level, spec) in levels {
             let selections = unmeasured(problem, spec);
             let batch = |parameters: &Vec<f64>| {
@@ -39,10 +39,10 @@ pub(super) fn forecasts(
                 Batch { spec, files: problem.files, selections: &selections, number: 1, size: problem.samples / 2 }
             };
             let batches: Vec<Batch<'_>> =
-                if selections.is_empty() { Vec::new() } else { found.fits.iter().map(batch).collect() };
+                if selections.is_empty() { Vec::new() } else { search_result.fits.iter().map(batch).collect() };
             let results = match driver.simulate(&batches) {
                 Err(FitError::Aborted(Abort::Stopped)) => {
-                    found.ending = Ending::Interrupted;
+                    search_result.ending = Ending::Interrupted;
                     return Ok(Forecasts::default());
                 }
                 results => results?,
@@ -53,14 +53,14 @@ pub(super) fn forecasts(
             }
             for (selection_index, selection) in selections.iter().enumerate() {
                 forecasts.all.extend(FORECAST.map(|fraction| {
-                    let all: Vec<f64> =
+                    let quantiles_ms: Vec<f64> =
                         results.iter().map(|latencies| latencies.quantile_ms(selection_index, fraction)).collect();
                     Forecast {
                         level,
                         operation: op_kind_name(selection.kind),
                         fraction,
-                        best_ms: all[0],
-                        range_ms: range(&all),
+                        best_ms: quantiles_ms[0],
+                        range_ms: range(&quantiles_ms),
                     }
                 }));
             }
@@ -69,33 +69,33 @@ pub(super) fn forecasts(
     Ok(forecasts)
 }
 
-/// The kinds of request to forecast in the scenario `level`: each measured kind, unless it was already measured with
+/// Returns the kinds of request to forecast in `level_spec`: each measured kind, unless it was already measured with
 /// the same R and W.
-fn unmeasured(problem: &Problem<'_>, level: &Spec) -> Vec<Selection> {
-    let all = || {
+fn unmeasured(problem: &Problem<'_>, level_spec: &Spec) -> Vec<Selection> {
+    let measured_selections = || {
         problem
             .conditions
             .iter()
             .flat_map(|condition| condition.selections.iter().map(move |selection| (&condition.spec, selection)))
     };
     let mut selections: Vec<Selection> = Vec::new();
-    for (_, selection) in all() {
-        let is_measured =
-            all().any(|(spec, measured)| measured.kind == selection.kind && is_at_level(level, spec, measured));
-        if !is_measured && selections.iter().all(|known| known.kind != selection.kind) {
+    for (_, selection) in measured_selections() {
+        let is_measured = measured_selections()
+            .any(|(spec, measured)| measured.kind == selection.kind && is_at_level(level_spec, spec, measured));
+        if !is_measured && selections.iter().all(|existing| existing.kind != selection.kind) {
             selections.push(Selection { group: None, ..*selection });
         }
     }
     selections
 }
 
-/// Whether each selected client group waits for as many responses in `spec` as in `level`.
-fn is_at_level(level: &Spec, spec: &Spec, selection: &Selection) -> bool {
+/// Returns whether each selected client group waits for as many responses in `spec` as in `level_spec`.
+fn is_at_level(level_spec: &Spec, spec: &Spec, selection: &Selection) -> bool {
     let mut groups = (0..spec.clients.len()).filter(|group| selection.group.is_none_or(|selected| selected == *group));
-    groups.all(|group| answers(spec, group, selection.kind) == answers(level, group, selection.kind))
+    groups.all(|group| answers(spec, group, selection.kind) == answers(level_spec, group, selection.kind))
 }
 
-/// The numbers of read and write responses that a group's requests of this kind wait for.
+/// Returns the numbers of read and write responses that a group's requests of this kind wait for.
 fn answers(spec: &Spec, group: usize, kind: OpKind) -> (u32, u32) {
     let [r, w] = Replicas::of(spec, &NameTable::of(spec)).answers(QuorumOverride::of_group(&spec.clients[group]));
     match kind {
@@ -105,17 +105,18 @@ fn answers(spec: &Spec, group: usize, kind: OpKind) -> (u32, u32) {
     }
 }
 
-/// Whether a forecast may be more than 20 % off.
+/// Returns whether a forecast may be more than 20 % off.
 pub(super) fn is_wide(forecast: &Forecast) -> bool {
     spread_factor(forecast.best_ms, forecast.range_ms) > 1.2
 }
 
-/// Advises measuring at the level where the fits disagree most, since that distinguishes them best. The new measurement
-/// is assumed to end at the quantile `last`, like the existing ones.
-pub(super) fn advice(forecasts: &[Forecast], last: f64) -> Option<String> {
+/// Suggests measuring at the level where the fits disagree most, since that distinguishes them best. The new
+/// measurement is assumed to end at `max_quantile`, like the existing ones.
+pub(super) fn advice(forecasts: &[Forecast], max_quantile: f64) -> Option<String> {
     let disagreement = |level: &str| {
-        let shown = forecasts.iter().filter(|forecast| forecast.level == level && forecast.fraction <= last.max(0.5));
-        shown.map(|forecast| ln(forecast.range_ms.1 / forecast.range_ms.0)).map(|width| width * width).sum::<f64>()
+        let covered =
+            forecasts.iter().filter(|forecast| forecast.level == level && forecast.fraction <= max_quantile.max(0.5));
+        covered.map(|forecast| ln(forecast.range_ms.1 / forecast.range_ms.0)).map(|width| width * width).sum::<f64>()
     };
     let wide = forecasts.iter().filter(|forecast| is_wide(forecast)).map(|forecast| forecast.level);
     let level = wide.max_by(|left, right| disagreement(left).total_cmp(&disagreement(right)))?;

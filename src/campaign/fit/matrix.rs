@@ -1,19 +1,19 @@
-//! The little linear algebra that least squares need, in a fixed order of operations so that every machine rounds alike.
+//! Linear algebra for least squares. The order of operations is fixed, so that rounding is identical on every machine.
 
 use crate::kernel::math::sqrt;
 
-/// A matrix as its rows.
+/// A matrix stored as a list of rows.
 pub(super) type Matrix = Vec<Vec<f64>>;
 
 pub(super) fn dot(left: &[f64], right: &[f64]) -> f64 {
     left.iter().zip(right).map(|(left, right)| left * right).sum()
 }
 
-/// The normal equations of some rows, as the Cholesky factor of `AᵀA + damping I`.
+/// The normal equations of a matrix `A`, stored as the Cholesky factor of `AᵀA + damping I`.
 pub(super) struct NormalEquations(Matrix);
 
 impl NormalEquations {
-    /// The columns of the rows must be independent, or the damping positive.
+    /// Factorizes the equations. The columns of `rows` must be linearly independent, or `damping` must be positive.
     pub fn new(rows: &Matrix, damping: f64) -> NormalEquations {
         let size = rows.first().map_or(0, Vec::len);
         let mut factor: Matrix = Vec::new();
@@ -31,10 +31,10 @@ impl NormalEquations {
         NormalEquations(factor)
     }
 
-    pub fn solve(&self, right: &[f64]) -> Vec<f64> {
+    pub fn solve(&self, rhs: &[f64]) -> Vec<f64> {
         let mut x: Vec<f64> = Vec::new();
         for (i, row) in self.0.iter().enumerate() {
-            x.push((right[i] - dot(&x, row)) / row[i]);
+            x.push((rhs[i] - dot(&x, row)) / row[i]);
         }
         for i in (0..x.len()).rev() {
             x[i] = (x[i] - (i + 1..x.len()).map(|j| self.0[j][i] * x[j]).sum::<f64>()) / self.0[i][i];

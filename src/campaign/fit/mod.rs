@@ -1,7 +1,7 @@
-//! Adjusts free delays of a scenario until its latencies match measured ones, and compares the two.
+//! Fits a scenario's free delays to measured latencies, and compares the fitted model with the measurements.
 //!
-//! `docs/methods/fit.md` describes the method. The comparison uses other random draws than the search, so it also shows
-//! the error that comes from fitting noise.
+//! `docs/methods/fit.md` describes the method. The comparison uses different random numbers than the search, so it also
+//! reveals overfitting to noise.
 
 mod assumptions;
 mod comparison;
@@ -33,7 +33,7 @@ use search::SearchResult;
 
 use crate::scenario::spec::Spec;
 
-/// The fits before their comparison with the measurements.
+/// The fits and their forecasts, before the comparison with the measurements.
 pub struct Solution {
     found: SearchResult,
     forecasts: Forecasts,
@@ -46,14 +46,14 @@ impl Solution {
 }
 
 impl Problem<'_> {
-    /// Fits the free delays, if there are any, and forecasts the scenario at other levels, which are given by name.
+    /// Fits the free delays, if any, and forecasts latencies at the named consistency `levels`.
     ///
     /// # Errors
-    /// The scenario makes too few of the measured requests, or the driver fails. An interruption is an error only before
-    /// the first evaluation has ended.
+    /// Fails if the scenario issues too few of the measured requests, or if the driver fails. An interruption is an
+    /// error only during the first evaluation.
     pub fn solve(&self, levels: &[(&'static str, Spec)], driver: &dyn Driver) -> Result<Solution, FitError> {
-        let mut found = search::search(self, driver)?;
-        let forecasts = forecast::forecasts(self, levels, &mut found, driver)?;
-        Ok(Solution { found, forecasts })
+        let mut search_result = search::search(self, driver)?;
+        let forecasts = forecast::forecasts(self, levels, &mut search_result, driver)?;
+        Ok(Solution { found: search_result, forecasts })
     }
 }

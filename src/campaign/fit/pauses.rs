@@ -1,9 +1,9 @@
-//! The steps of a script that belong to normal operation, and so were in effect while latencies were measured.
+//! Finds the script steps that are part of normal operation, and so were in effect while latencies were measured.
 
 use crate::kernel::time::Span;
 use crate::scenario::spec::{Action, Spec, Step};
 
-/// The pauses of a script, and its slowdowns that repeat or last throughout.
+/// Returns the script's timed pauses, and its slowdowns that repeat or last for the whole run.
 pub fn known_pauses(spec: &Spec) -> Vec<Step> {
     spec.script.iter().filter(|step| is_known_stall(spec, step)).cloned().collect()
 }
@@ -39,25 +39,25 @@ fn is_lasting(step: &Step, spec: &Spec) -> bool {
     step.for_.is_none() && step.at.is_some_and(|at| at <= spec.warmup)
 }
 
-/// The period with which the script's steps recur, or the whole measured time if they do not. Batches measure whole
-/// periods, since a partial period has too many or too few pauses.
+/// Returns the common period of the script's steps, or the whole measured duration if they have none. Batches measure
+/// whole periods, since a partial period has too many or too few pauses.
 pub(super) fn period(spec: &Spec) -> Span {
     let end = spec.duration.map_or(0, |duration| duration.0);
-    let whole = end.saturating_sub(spec.warmup.0).max(1);
-    let with = |period: u64, step: &Step| {
-        let at = step.at?.0;
+    let measured_ns = end.saturating_sub(spec.warmup.0).max(1);
+    let combine = |period: u64, step: &Step| {
+        let start = step.at?.0;
         let repeat = step.repeat.as_ref()?;
         let every = repeat.every.0.max(1);
-        let is_steady = at <= spec.warmup.0.saturating_add(every)
-            && at.saturating_add(every.saturating_mul(repeat.times.into())) >= end;
+        let is_steady = start <= spec.warmup.0.saturating_add(every)
+            && start.saturating_add(every.saturating_mul(repeat.times.into())) >= end;
         let mut divisor = period;
-        let mut rest = every;
-        while rest > 0 {
-            (divisor, rest) = (rest, divisor % rest);
+        let mut remainder = every;
+        while remainder > 0 {
+            (divisor, remainder) = (remainder, divisor % remainder);
         }
-        (period / divisor).checked_mul(every).filter(|common| is_steady && *common <= whole)
+        (period / divisor).checked_mul(every).filter(|multiple| is_steady && *multiple <= measured_ns)
     };
-    Span(spec.script.iter().filter(|step| !is_lasting(step, spec)).try_fold(1, with).unwrap_or(whole))
+    Span(spec.script.iter().filter(|step| !is_lasting(step, spec)).try_fold(1, combine).unwrap_or(measured_ns))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The inputs of a fit, and the batches of runs that try its parameters.
+//! Defines a fitting problem, and builds the batches of runs that evaluate its parameters.
 
 use std::ops::Range;
 
@@ -20,7 +20,7 @@ const FREE_MAX: usize = 8;
 /// The maximum number of measured series.
 pub const SERIES_MAX: usize = 24;
 
-/// Why a fit has no result.
+/// The reason why a fit produced no result.
 #[derive(Debug)]
 pub(crate) enum FitError {
     /// The scenario does not match the measurements.
@@ -36,10 +36,10 @@ impl From<InputError> for FitError {
 
 /// Runs the batches of a fit and receives progress reports.
 pub trait Driver {
-    /// The result of each batch, in order.
+    /// Simulates the batches and returns their results in order.
     ///
     /// # Errors
-    /// A batch failed, or the work was stopped.
+    /// Fails if a batch fails or the work is interrupted.
     fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError>;
 
     /// Called after each round of the search with the largest remaining error, as the logarithm of a ratio.
@@ -52,12 +52,12 @@ pub(super) struct Condition {
     pub(super) selections: Vec<Selection>,
 }
 
-/// How much a fit may simulate.
+/// Limits on how much a fit may simulate.
 #[derive(Clone, Copy)]
 pub struct Effort {
-    /// The requests of each series in one evaluation.
+    /// The number of requests per series in one evaluation.
     pub samples: usize,
-    /// The most evaluations.
+    /// The maximum number of evaluations.
     pub budget: usize,
 }
 
@@ -75,11 +75,11 @@ pub struct Problem<'a> {
 }
 
 impl<'a> Problem<'a> {
-    /// Matches the measured series and the names of the free delays with a scenario. `specs` has the scenario as each
-    /// series was measured.
+    /// Resolves the measured series and the `names` of the free delays against a scenario. `specs` holds, for each
+    /// series, the scenario under which it was measured.
     ///
     /// # Errors
-    /// The scenario has no such requests or delays, or there are too many.
+    /// Fails if the scenario lacks the requests or delays, or if too many delays are free.
     pub fn new(
         (spec, files): (&'a Spec, &'a Files),
         (measured, specs): (&'a [LatencySeries], Vec<Spec>),
@@ -93,24 +93,23 @@ impl<'a> Problem<'a> {
         let mut series_indices = Vec::new();
         for (series, spec) in measured.iter().zip(specs) {
             let selection = selection(series, &spec)?;
-            let number = conditions.iter().position(|condition| condition.spec == spec).unwrap_or(conditions.len());
-            if number == conditions.len() {
+            let index = conditions.iter().position(|condition| condition.spec == spec).unwrap_or(conditions.len());
+            if index == conditions.len() {
                 conditions.push(Condition { spec, selections: Vec::new() });
             }
-            series_indices.push((number, conditions[number].selections.len()));
-            conditions[number].selections.push(selection);
+            series_indices.push((index, conditions[index].selections.len()));
+            conditions[index].selections.push(selection);
         }
         let free = free_delays(spec, files, measured, names)?;
         Ok(Problem { spec, files, measured, conditions, series_indices, free, samples, budget })
     }
 
-    /// The maximum number of batches: those of a search that uses its whole budget, plus those of the final
-    /// comparisons.
+    /// Returns the maximum number of batches: those of a search that uses its whole budget, plus the final comparisons.
     pub fn runs_max(&self) -> u64 {
         ((self.budget + if self.free.is_empty() { 0 } else { 3 }) * self.conditions.len()) as u64
     }
 
-    /// The range of each free delay's parameters in the parameter vector.
+    /// Returns the range of each free delay's parameters in the parameter vector.
     pub(super) fn parameter_ranges(&self) -> Vec<Range<usize>> {
         let next = |end: &mut usize, (_, shape): &(Delay, Shape)| {
             *end += shape.form as usize;
@@ -123,18 +122,18 @@ impl<'a> Problem<'a> {
         self.free.iter().map(|(_, shape)| shape.form as usize).sum()
     }
 
-    /// The centre of the prior, but with hardly any pauses in the delays that a search has `moved`.
-    pub(super) fn without_pauses(&self, moved: &[f64]) -> Vec<f64> {
-        let mut parameters = vec![0.0; moved.len()];
+    /// Returns the mean of the prior, but with almost no pauses in the delays whose `fitted` parameters are non-zero.
+    pub(super) fn without_pauses(&self, fitted: &[f64]) -> Vec<f64> {
+        let mut parameters = vec![0.0; fitted.len()];
         for ((_, shape), range) in self.free.iter().zip(self.parameter_ranges()) {
-            if moved[range.clone()].iter().any(|parameter| *parameter != 0.0) {
+            if fitted[range.clone()].iter().any(|parameter| *parameter != 0.0) {
                 shape.remove_pauses(&mut parameters[range]);
             }
         }
         parameters
     }
 
-    /// The distributions of the free delays for these parameters.
+    /// Returns the distributions of the free delays for `parameters`.
     pub(super) fn delays(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
         self.free
             .iter()
@@ -143,8 +142,8 @@ impl<'a> Problem<'a> {
             .collect()
     }
 
-    /// The free delays as they are written to the result. A delay that the search has not moved keeps its form from the
-    /// scenario.
+    /// Returns the free delays as written to the result. A delay that the search did not change keeps its original
+    /// distribution.
     pub(super) fn results(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
         let mut delays = self.delays(parameters);
         for ((value, (delay, _)), range) in delays.iter_mut().zip(&self.free).zip(self.parameter_ranges()) {
@@ -164,16 +163,18 @@ impl<'a> Problem<'a> {
         spec
     }
 
-    /// The batches that validate these parameters, with more requests and different random draws than the search.
+    /// Builds the batches that validate `parameters`, with more requests and different random numbers than the search.
     pub(super) fn for_comparison(&self, parameters: &[f64]) -> Vec<Batch<'_>> {
         self.batches(&self.results(parameters), 2, 4 * self.samples)
     }
 
-    /// A batch for each condition.
-    pub(super) fn batches(&self, delays: &[DistSpec<Span>], number: u64, size: usize) -> Vec<Batch<'_>> {
+    /// Builds one batch per condition.
+    pub(super) fn batches(&self, delays: &[DistSpec<Span>], seed_index: u64, size: usize) -> Vec<Batch<'_>> {
         let conditions =
             self.conditions.iter().map(|condition| (self.with_delays(&condition.spec, delays), &condition.selections));
-        conditions.map(|(spec, selections)| Batch { spec, files: self.files, selections, number, size }).collect()
+        conditions
+            .map(|(spec, selections)| Batch { spec, files: self.files, selections, number: seed_index, size })
+            .collect()
     }
 }
 
@@ -185,8 +186,8 @@ fn free_delays(
 ) -> Result<Vec<(Delay, Shape)>, InputError> {
     let mut free = Vec::new();
     for name in names {
-        let named = Delay::named(name, spec)?;
-        free.extend(named.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
+        let resolved = Delay::named(name, spec)?;
+        free.extend(resolved.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
     }
     if free.len() > FREE_MAX {
         return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
@@ -218,7 +219,7 @@ fn free_delays(
     free.iter().copied().map(shape).collect()
 }
 
-/// The simulated requests that correspond to a measured series.
+/// Returns the selection of simulated requests that corresponds to a measured series.
 fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputError> {
     let source = &series.source;
     let names = spec.clients.iter().map(|group| group.name.0.as_str());
@@ -232,7 +233,7 @@ fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputErro
     }
 
     let groups = group.map_or(&spec.clients[..], |index| &spec.clients[index..=index]);
-    let makes = |kind: OpKind| {
+    let issues = |kind: OpKind| {
         groups.iter().any(|group| {
             let mix = group.shares();
             let cycles = mix.update + mix.remove;
@@ -247,17 +248,17 @@ fn selection(series: &LatencySeries, spec: &Spec) -> Result<Selection, InputErro
     };
     let kind = match series.kind {
         // Load generators call a plain write an update.
-        Some(OpKind::Update) if !makes(OpKind::Update) => OpKind::Put,
+        Some(OpKind::Update) if !issues(OpKind::Update) => OpKind::Put,
         Some(kind) => kind,
-        None if makes(OpKind::Get) && !makes(OpKind::Put) => OpKind::Get,
-        None if makes(OpKind::Put) && !makes(OpKind::Get) => OpKind::Put,
+        None if issues(OpKind::Get) && !issues(OpKind::Put) => OpKind::Get,
+        None if issues(OpKind::Put) && !issues(OpKind::Get) => OpKind::Put,
         None => {
             return Err(
                 InputError::new("are these reads or writes? Name the file as get=FILE or put=FILE").in_file(source)
             );
         }
     };
-    if !makes(kind) {
+    if !issues(kind) {
         let error = InputError::new(format!("{source} has {}s, and the scenario makes none", op_kind_name(kind)));
         return Err(error.hint(format!("add `{}` to the clients' `mix`", op_kind_name(kind))));
     }

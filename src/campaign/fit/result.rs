@@ -1,4 +1,4 @@
-//! What a fit has found, as plain data.
+//! The result types of a fit.
 
 use super::warnings::Warning;
 use crate::kernel::time::Span;
@@ -13,7 +13,7 @@ pub struct Fitted {
     /// The measured and the simulated quantiles of each series.
     pub series: Vec<ComparedSeries>,
     pub forecasts: Vec<Forecast>,
-    /// The measurement that would narrow the forecasts most, if they are wide.
+    /// A suggestion for the measurement that would narrow the forecasts most, if they are wide.
     pub advice: Option<String>,
     /// Reasons not to trust the model.
     pub warnings: Vec<Warning>,
@@ -22,7 +22,7 @@ pub struct Fitted {
 }
 
 impl Fitted {
-    /// The largest relative error of a quantile or a mean.
+    /// Returns the largest relative error of any quantile or mean.
     pub fn largest_error(&self) -> f64 {
         self.series.iter().flat_map(ComparedSeries::errors).map(|(_, error)| error.abs()).fold(0.0, f64::max)
     }
@@ -40,19 +40,19 @@ pub struct FittedDelay {
     pub p99_ms: f64,
     /// The largest factor by which the median differs in the equally good fits; infinite if there are no such fits.
     pub uncertainty: f64,
-    /// The least and the greatest median of the equally good fits, in milliseconds.
+    /// The minimum and maximum median among the equally good fits, in milliseconds.
     pub p50_range_ms: Option<(f64, f64)>,
     /// Whether the measured latencies depend on this delay. If not, its value is still a guess.
     pub(crate) matters: bool,
-    /// The delay's distribution in each fit, the best first.
+    /// The delay's distribution in each fit, best first.
     pub(crate) values: Vec<DistSpec<Span>>,
 }
 
-/// A measured quantile beside the simulated one.
+/// A measured quantile and its simulated counterpart.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ComparedQuantile {
-    /// Which quantile: 0.99 is P99.
+    /// The quantile as a fraction, such as 0.99 for P99.
     pub fraction: f64,
     /// The measured latency in milliseconds; for the upper edge of a histogram bucket, the bucket's geometric middle.
     pub measured_ms: f64,
@@ -63,13 +63,13 @@ pub struct ComparedQuantile {
 }
 
 impl ComparedQuantile {
-    /// The relative error of the simulation: 0.1 is 10 % too slow.
+    /// Returns the relative error of the simulation. For example, 0.1 means 10 % too slow.
     pub fn error(&self) -> f64 {
         self.simulated_ms / self.measured_ms - 1.0
     }
 }
 
-/// A measured mean beside the simulated one.
+/// A measured mean and its simulated counterpart.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ComparedMean {
@@ -80,7 +80,7 @@ pub struct ComparedMean {
 }
 
 impl ComparedMean {
-    /// The relative error of the simulation: 0.1 is 10 % too slow.
+    /// Returns the relative error of the simulation. For example, 0.1 means 10 % too slow.
     pub fn error(&self) -> f64 {
         self.simulated_ms / self.measured_ms - 1.0
     }
@@ -90,31 +90,31 @@ impl ComparedMean {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ComparedSeries {
-    /// A name that no other series has, such as `get`, `put of east` or `get at one`.
+    /// A unique name, such as `get`, `put of east` or `get at one`.
     pub name: String,
     /// The kind of request: `get`, `put`, `update` or `delete`.
     pub operation: &'static str,
-    /// The group of clients, if only one was measured.
+    /// The client group, if only one was measured.
     pub client: Option<String>,
     /// The consistency level, if the measurement's label or file gives one.
     pub level: Option<String>,
     /// The request rate, if the measurement's label gives one.
     pub rate: Option<String>,
-    /// Whether requests are timed at their coordinator, and not at the client.
+    /// Whether requests are timed at the coordinator rather than at the client.
     pub is_at_coordinator: bool,
-    /// Each measured quantile.
+    /// The comparison for each measured quantile.
     pub quantiles: Vec<ComparedQuantile>,
-    /// The mean, if the measurement has one that can be used.
+    /// The comparison of the means, if the measurement has a usable mean.
     pub mean: Option<ComparedMean>,
-    /// Fractions with their simulated latencies in milliseconds, for the figure.
+    /// The simulated distribution for the figure, as pairs of quantile and latency in milliseconds.
     pub(crate) curve: Vec<(f64, f64)>,
 }
 
 impl ComparedSeries {
-    /// The name and the relative error of each quantile, and then of the mean.
+    /// Returns the label and relative error of each quantile, followed by those of the mean.
     pub(super) fn errors(&self) -> impl Iterator<Item = (String, f64)> {
-        let of_quantiles = self.quantiles.iter().map(|quantile| (percentile(quantile.fraction), quantile.error()));
-        of_quantiles.chain(self.mean.map(|mean| ("mean".into(), mean.error())))
+        let quantile_errors = self.quantiles.iter().map(|quantile| (percentile(quantile.fraction), quantile.error()));
+        quantile_errors.chain(self.mean.map(|mean| ("mean".into(), mean.error())))
     }
 }
 
@@ -127,25 +127,25 @@ pub struct Forecast {
     pub level: &'static str,
     /// The kind of request: `get`, `put`, `update` or `delete`.
     pub operation: &'static str,
-    /// Which quantile: 0.99 is P99.
+    /// The quantile as a fraction, such as 0.99 for P99.
     pub fraction: f64,
     /// The latency in the best fit, in milliseconds.
     pub best_ms: f64,
-    /// The least and the greatest latency of all fits.
+    /// The minimum and maximum latency among all fits, in milliseconds.
     pub range_ms: (f64, f64),
 }
 
-/// `P99.9` for 0.999.
+/// Formats a quantile as a percentile label, such as `P99.9` for 0.999.
 pub fn percentile(fraction: f64) -> String {
     format!("P{}", plain((fraction * 1e6).round() / 1e4))
 }
 
-/// The least and the greatest of some values.
+/// Returns the minimum and maximum of non-negative values.
 pub(super) fn range(values: &[f64]) -> (f64, f64) {
     values.iter().fold((f64::INFINITY, 0.0), |(low, high), value| (value.min(low), value.max(high)))
 }
 
-/// The larger of the two ratios between `value` and the ends of a range that contains it.
+/// Returns the larger of the two ratios between `value` and the ends of a range that contains it.
 pub(super) fn spread_factor(value: f64, (low, high): (f64, f64)) -> f64 {
     if low == high { 1.0 } else { (value / low).max(high / value) }
 }

@@ -1,4 +1,4 @@
-//! Simulated latencies of the requests that were measured, timed where they were measured.
+//! Simulates the measured kinds of request, and times them at the same point as the measurements.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub struct Batch<'a> {
     pub(super) spec: Spec,
     pub(super) files: &'a Files,
     pub(super) selections: &'a [Selection],
-    /// Batches with the same number use the same random draws, so they differ only by their delays.
+    /// Batches with the same index use the same random numbers, so they differ only in their delays.
     pub(super) number: u64,
     pub(super) size: usize,
 }
@@ -51,9 +51,10 @@ pub struct Latencies {
     series: Vec<Vec<u64>>,
     pub(super) requests: usize,
     pub(super) failures: usize,
-    /// By series and by the region of the client: the number of latencies and the sum of their logarithms. Empty with one region.
+    /// The count and the sum of logarithms of the latencies, by series and client region. Empty if there is only one
+    /// region.
     regions: BTreeMap<(usize, u32), (usize, f64)>,
-    /// The share of the time that the busiest storage or CPU has worked. It stays 0 if all clients wait for their responses.
+    /// The utilization of the busiest storage or CPU. Stays 0 if all clients are closed-loop.
     utilization: f64,
 }
 
@@ -64,7 +65,7 @@ impl Batch<'_> {
     /// Simulates the batch, ending early if `is_stopped` returns true.
     ///
     /// # Errors
-    /// The scenario cannot be turned into a run.
+    /// Fails if the scenario cannot be turned into a run.
     pub fn run(&self, is_stopped: &dyn Fn() -> bool) -> Result<Latencies, InputError> {
         let mut latencies = Latencies { series: vec![Vec::new(); self.selections.len()], ..Latencies::default() };
         let warmup = self.spec.warmup.0;
@@ -73,9 +74,9 @@ impl Batch<'_> {
         for run in 0..RUNS_MAX {
             let config =
                 config_or_error(&self.spec, derive(self.spec.seed.0, self.number * RUNS_MAX + run), self.files)?;
-            let before = latencies.requests;
-            let is_over = Cell::new(false);
-            let mut timer = Timer {
+            let previous_requests = latencies.requests;
+            let is_done = Cell::new(false);
+            let mut recorder = Timer {
                 batch: self,
                 config: &config,
                 latencies: &mut latencies,
@@ -84,13 +85,13 @@ impl Batch<'_> {
                 until: warmup + length / period * period,
                 slowest: 0,
                 is_full: false,
-                is_over: &is_over,
+                is_over: &is_done,
             };
-            let mut observers: [&mut dyn Observer; 1] = [&mut timer];
+            let mut observers: [&mut dyn Observer; 1] = [&mut recorder];
             let mut simulation = Simulation::new(&config, &mut observers);
-            while simulation.steps(1_024) && !is_over.get() && !is_stopped() {}
+            while simulation.steps(1_024) && !is_done.get() && !is_stopped() {}
             drop(simulation);
-            if timer.is_full || is_stopped() || latencies.requests == before && run >= 10 {
+            if recorder.is_full || is_stopped() || latencies.requests == previous_requests && run >= 10 {
                 break;
             }
         }
@@ -106,10 +107,10 @@ struct Timer<'a> {
     batch: &'a Batch<'a>,
     config: &'a RunConfig,
     latencies: &'a mut Latencies,
-    /// When a request reached its node, and how long the node took to respond.
+    /// For each in-flight request: when it reached its node, and how long the node took to respond.
     open: BTreeMap<OpId, (SimTime, Option<Span>)>,
     period: u64,
-    /// Only requests that begin before this time count. It is the end of a period.
+    /// Only requests that start before this time are recorded. Always the end of a period.
     until: u64,
     slowest: u64,
     is_full: bool,
@@ -130,8 +131,8 @@ impl Observer for Timer<'_> {
                 self.open.insert(header.op, (now, None));
             }
             Observation::Sent { header, .. } if matches!(header.leg, Leg::ClientResponse) => {
-                if let Some((arrived_at, took)) = self.open.get_mut(&header.op) {
-                    *took = Some(now.since(*arrived_at));
+                if let Some((arrived_at, elapsed)) = self.open.get_mut(&header.op) {
+                    *elapsed = Some(now.since(*arrived_at));
                 }
             }
             Observation::Finished(finished) => self.finish(finished),
@@ -142,7 +143,7 @@ impl Observer for Timer<'_> {
 
 impl Timer<'_> {
     fn finish(&mut self, finished: &Finished<'_>) {
-        let at_node = self.open.remove(&finished.op).and_then(|(_, took)| took);
+        let coordinator_latency = self.open.remove(&finished.op).and_then(|(_, elapsed)| elapsed);
         let Batch { selections, size, spec, .. } = self.batch;
         let now = finished.ended_at.0;
         // Keep running after the last period, or its slowest requests would be missed.
@@ -157,35 +158,37 @@ impl Timer<'_> {
         let Latencies { series, requests, failures, regions, .. } = &mut *self.latencies;
         *requests += 1;
         *failures += usize::from(finished.outcome != Outcome::Ok);
-        let at_client = finished.ended_at.since(finished.intended_at);
-        self.slowest = self.slowest.max(at_client.0);
+        let client_latency = finished.ended_at.since(finished.intended_at);
+        self.slowest = self.slowest.max(client_latency.0);
         let mut is_full = *requests >= 2 * size;
-        for (number, (selection, latencies)) in selections.iter().zip(series).enumerate() {
+        for (index, (selection, latencies)) in selections.iter().zip(series).enumerate() {
             if selection.kind == finished.kind
                 && selection.group.is_none_or(|group| group == usize::from(finished.group.0))
             {
                 // A client that coordinates sends no request to a node.
-                let latency = match at_node {
-                    Some(at_node) if selection.vantage == MeasurementPoint::Coordinator => at_node.0,
-                    _ => at_client.0,
+                let latency = match coordinator_latency {
+                    Some(coordinator_latency) if selection.vantage == MeasurementPoint::Coordinator => {
+                        coordinator_latency.0
+                    }
+                    _ => client_latency.0,
                 };
                 latencies.push(latency);
                 if let Some(region) = region {
-                    let (count, sum) = regions.entry((number, region)).or_default();
+                    let (count, sum) = regions.entry((index, region)).or_default();
                     *count += 1;
                     *sum += ln(latency.max(1) as f64);
                 }
             }
             is_full &= latencies.len() >= *size;
         }
-        // A rare kind of request gets fewer latencies, or it would make every run long.
+        // Accept fewer latencies for a rare kind of request, which would otherwise make every run long.
         if !self.is_full && (is_full || *requests >= (selections.len() + 2) * size) {
             self.is_full = true;
             self.until = self.until.min(spec.warmup.0 + (now - spec.warmup.0).next_multiple_of(self.period));
         }
     }
 
-    /// The region of a request's client, if there are several.
+    /// Returns the region of a request's client, if there are several regions.
     fn region(&self, finished: &Finished<'_>) -> Option<u32> {
         let network = Some(&self.config.network).filter(|network| network.regions > 1)?;
         match network.groups[usize::from(finished.group.0)] {
@@ -195,8 +198,8 @@ impl Timer<'_> {
         }
     }
 
-    /// The utilization of the busiest storage or CPU. 0 if all clients are closed-loop, since they cannot make a queue
-    /// grow.
+    /// Returns the utilization of the busiest storage or CPU, or 0 if all clients are closed-loop, since those cannot
+    /// make a queue grow.
     fn utilization(&self, finished: &Finished<'_>) -> f64 {
         if !self.batch.spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Open(_) | Arrival::Trace(_))) {
             return 0.0;
@@ -211,12 +214,12 @@ impl Timer<'_> {
 }
 
 impl Latencies {
-    /// Whether a node is so busy that a short run cannot show how long its queue gets.
+    /// Returns whether a node is so busy that a short run cannot show how long its queue gets.
     pub(super) fn is_saturated(&self) -> bool {
         self.utilization > 0.95
     }
 
-    /// The regions whose clients have enough latencies in a series, each with their geometric mean in milliseconds.
+    /// Returns each region with enough latencies in `series`, and their geometric mean in milliseconds.
     pub(super) fn by_region(&self, series: usize) -> impl Iterator<Item = (usize, f64)> {
         let by_region = self.regions.range((series, 0)..(series + 1, 0)).filter(|(_, (count, _))| *count >= 50);
         by_region.map(|((_, region), (count, sum))| (*region as usize, exp(sum / *count as f64) / 1e6))
@@ -226,23 +229,23 @@ impl Latencies {
         self.series[series].len()
     }
 
-    /// The mean of a series in nanoseconds, and at least 1.
+    /// Returns the mean of a series in nanoseconds, clamped to at least 1.
     pub(super) fn mean_ns(&self, series: usize) -> f64 {
         let sum: f64 = self.series[series].iter().map(|latency| *latency as f64).sum();
         (sum / self.count(series).max(1) as f64).max(1.0)
     }
 
-    /// A quantile of a series in milliseconds; 0 if the series is empty.
+    /// Returns a quantile of a series in milliseconds, or 0 if the series is empty.
     pub(super) fn quantile_ms(&self, series: usize, fraction: f64) -> f64 {
         let latencies = &self.series[series];
         let rank = (fraction * latencies.len() as f64).ceil() as usize;
         latencies.get(rank.saturating_sub(1)).map_or(0.0, |latency| *latency as f64 / 1e6)
     }
 
-    /// The logarithm of a quantile, averaged over the ranks within its standard error. A single rank would follow
-    /// whichever delay happens to decide that one request.
+    /// Returns the logarithm of a quantile, averaged over the ranks within its standard error. A single rank would
+    /// follow whichever delay happens to dominate that one request.
     pub(super) fn log_quantile(&self, series: usize, fraction: f64) -> f64 {
-        /// A request may take no time, which has no logarithm.
+        /// A lower limit, because a latency of zero has no logarithm.
         const SHORTEST_NS: u64 = 100;
         let latencies = &self.series[series];
         let count = latencies.len() as f64;

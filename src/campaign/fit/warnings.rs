@@ -1,4 +1,4 @@
-//! What a fit has not achieved, and what its measurements leave open.
+//! Warnings about a poor fit, and about values that the measurements do not determine.
 
 use super::assumptions;
 use super::forecast::is_wide;
@@ -7,38 +7,38 @@ use super::result::{ComparedSeries, Fitted, Forecast, percentile, spread_factor}
 use super::sample::Latencies;
 use super::search::{Ending, SearchResult};
 
-/// What a warning is about.
+/// The category of a fit warning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum WarningKind {
-    /// A simulated quantile is more than 10 % away from the measured one, and more than noise explains.
+    /// A simulated quantile differs from the measured one by more than 10 %, and by more than noise explains.
     Mismatch,
     /// More than 1 % of the simulated requests fail.
     Failures,
     /// The measurements cannot separate network delay from storage delay.
     NetworkOrStorage,
-    /// The measurements do not decide a free delay.
+    /// The measurements do not determine a free delay.
     Undetermined,
     /// A forecast at another consistency level may be more than 20 % off.
     Forecast,
-    /// The fit has found pauses and the script has none, so forecasts with hedged requests are unknown.
+    /// The fit found pauses but the script has none, so latencies with hedged requests cannot be forecast.
     Pauses,
-    /// The budget or an interruption has ended the search early.
+    /// The search ended early because it exhausted its budget or was interrupted.
     Unfinished,
-    /// The ranges do not cover a delay, a level or a load that is only assumed.
+    /// A delay, consistency level or load is only assumed, and the ranges do not cover its uncertainty.
     Assumed,
-    /// Regions differ, and a measured series is compared with the requests of all of them.
+    /// Latency differs between regions, but a measured series is compared with the requests of all regions.
     Regions,
     /// A node is saturated at a forecast level, so the true latencies may be far higher.
     Saturated,
-    /// Measured requests have failed, or may have.
+    /// Some measured requests failed, or may have failed.
     MeasuredFailures,
-    /// A load generator has added samples for requests that it never sent, so its percentiles are too high.
+    /// The load generator added samples for requests that it never sent, so its percentiles are too high.
     SyntheticSamples,
 }
 
 impl WarningKind {
-    /// The name of this kind in JSON.
+    /// Returns the name of this kind in JSON.
     pub const fn name(self) -> &'static str {
         match self {
             WarningKind::Mismatch => "mismatch",
@@ -63,7 +63,7 @@ impl WarningKind {
 pub struct Warning {
     /// The category of the warning.
     pub kind: WarningKind,
-    /// The warning in words.
+    /// The human-readable message.
     pub text: String,
     /// The consistency level of a [`WarningKind::Forecast`] or [`WarningKind::Saturated`]: `one`, `quorum` or `all`.
     pub level: Option<&'static str>,
@@ -73,26 +73,27 @@ pub(super) fn warning(kind: WarningKind, text: String) -> Warning {
     Warning { kind, text, level: None }
 }
 
-/// All warnings about a fit. `latencies` are those of the final comparison, and `saturated` gives, for each level, the
-/// number of fits that saturate a node.
+/// Collects all warnings about a fit. `latencies` come from the final comparison, and `saturated` gives, for each
+/// level, the number of fits that saturate a node.
 pub(super) fn all(
     problem: &Problem<'_>,
-    found: &SearchResult,
+    search_result: &SearchResult,
     fitted: &Fitted,
     latencies: &[Latencies],
     saturated: &[(&'static str, usize)],
 ) -> Vec<Warning> {
-    let mut warnings: Vec<_> = unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)).collect();
-    let failed =
+    let mut warnings: Vec<_> =
+        unfinished(problem, search_result).into_iter().chain(mismatch(problem, search_result, fitted)).collect();
+    let failure_rate =
         latencies.iter().map(|latency| latency.failures as f64 / latency.requests.max(1) as f64).fold(0.0, f64::max);
-    if failed > 0.01 {
-        let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failed);
+    if failure_rate > 0.01 {
+        let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failure_rate);
         warnings.push(warning(WarningKind::Failures, text));
     }
     warnings.extend(measured_failures(problem));
     for series in problem.measured {
-        for doubt in &series.failure_warnings {
-            let warning = warning(WarningKind::MeasuredFailures, format!("{}: {doubt}", series.source));
+        for message in &series.failure_warnings {
+            let warning = warning(WarningKind::MeasuredFailures, format!("{}: {message}", series.source));
             if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
@@ -106,42 +107,42 @@ pub(super) fn all(
         );
         warning(WarningKind::SyntheticSamples, text)
     }));
-    warnings.extend(assumptions::all(problem, found));
+    warnings.extend(assumptions::all(problem, search_result));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
             "at level {level} a node is over 95% busy in {count} of {} fits. Its queue may grow without end, so the true \
              latencies may be far above the forecast",
-            found.fits.len()
+            search_result.fits.len()
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
     }));
     warnings.extend(pauses(problem, fitted));
-    if found.fits.len() > 1 {
-        warnings.extend(undetermined_delays(problem, found, fitted));
+    if search_result.fits.len() > 1 {
+        warnings.extend(undetermined_delays(problem, search_result, fitted));
     }
     warnings.extend(fitted.forecasts.chunk_by(|left, right| left.level == right.level).filter_map(uncertain_level));
     warnings
 }
 
 fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
-    let shares = problem.measured.iter().enumerate().filter_map(|(number, series)| {
-        Some(format!("{:.2}% of {} in {}", 100.0 * series.failure_rate?, problem.name(number), series.source))
+    let failure_rates = problem.measured.iter().enumerate().filter_map(|(index, series)| {
+        Some(format!("{:.2}% of {} in {}", 100.0 * series.failure_rate?, problem.name(index), series.source))
     });
-    let shares = Vec::from_iter(shares).join(", ");
+    let failure_rates = Vec::from_iter(failure_rates).join(", ");
     let text = format!(
-        "measured requests failed, or waited behind failed ones: up to {shares}. The percentiles that they may decide are \
+        "measured requests failed, or waited behind failed ones: up to {failure_rates}. The percentiles that they may decide are \
          left out, and the others may be off too"
     );
-    if shares.is_empty() {
+    if failure_rates.is_empty() {
         return None;
     }
     Some(warning(WarningKind::MeasuredFailures, text))
 }
 
-fn unfinished(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
-    let has_range = found.fits.len() > 1 || problem.free.is_empty();
+fn unfinished(problem: &Problem<'_>, search_result: &SearchResult) -> Option<Warning> {
+    let has_range = search_result.fits.len() > 1 || problem.free.is_empty();
     let range = if has_range { "" } else { ", and it has no range" };
-    let text = match found.ending {
+    let text = match search_result.ending {
         Ending::Converged if has_range => return None,
         Ending::Converged => format!("the budget of {} is too small for a range. Raise --budget", problem.budget),
         Ending::Budget => {
@@ -155,8 +156,8 @@ fn unfinished(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
     Some(warning(WarningKind::Unfinished, text))
 }
 
-fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Option<Warning> {
-    let mut tolerances = found.tolerances.iter();
+fn mismatch(problem: &Problem<'_>, search_result: &SearchResult, fitted: &Fitted) -> Option<Warning> {
+    let mut tolerances = search_result.tolerances.iter();
     let misses = fitted.series.iter().filter_map(|series| {
         let errors = series.errors().zip(&mut tolerances);
         let misses = errors.filter(|((_, error), tolerance)| error.abs() > (2.5 * **tolerance).clamp(0.1, 0.5));
@@ -177,11 +178,11 @@ fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Opt
 }
 
 fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
-    let are_given = problem.spec.script.iter().any(|step| step.for_.is_some());
+    let has_scripted_pauses = problem.spec.script.iter().any(|step| step.for_.is_some());
     let text = "forecasts with hedges (speculative retry) are unknown: the slowest requests wait for pauses, which the fit \
                 takes for those of single accesses or messages. If whole nodes pause, as a GC log shows, add `pause` steps \
                 to the script and fit again";
-    if are_given || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
+    if has_scripted_pauses || problem.free.is_empty() || !fitted.series.iter().any(has_long_tail) {
         return None;
     }
     Some(warning(WarningKind::Pauses, text.into()))
@@ -194,16 +195,18 @@ fn has_long_tail(series: &ComparedSeries) -> bool {
     series.quantiles.iter().any(|quantile| quantile.measured_ms.min(quantile.simulated_ms) > TAIL * median)
 }
 
-fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Vec<Warning> {
+fn undetermined_delays(problem: &Problem<'_>, search_result: &SearchResult, fitted: &Fitted) -> Vec<Warning> {
     let free = &problem.free;
     let ranges = problem.parameter_ranges();
-    let is_open = |delay: usize| fitted.delays[delay].uncertainty > 1.3;
+    let is_uncertain = |delay: usize| fitted.delays[delay].uncertainty > 1.3;
     let matters = |delay: usize| fitted.delays[delay].matters;
     let mut confounded = Vec::from_iter(0..free.len());
     confounded.retain(|&delay| {
         (0..free.len()).any(|other| {
             let is_pair = free[delay].0.is_storage() != free[other].0.is_storage() && matters(delay) && matters(other);
-            is_pair && trade_off(found, ranges[delay].start, ranges[other].start) && (is_open(delay) || is_open(other))
+            is_pair
+                && trade_off(search_result, ranges[delay].start, ranges[other].start)
+                && (is_uncertain(delay) || is_uncertain(other))
         })
     });
 
@@ -217,18 +220,20 @@ fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fit
         );
         warnings.push(warning(WarningKind::NetworkOrStorage, text));
     }
-    for number in (0..free.len()).filter(|delay| is_open(*delay) && !confounded.contains(delay)) {
-        let delay = free[number].0;
-        let finding = if matters(number) { "do not decide" } else { "hardly depend on" };
+    for index in (0..free.len()).filter(|delay| is_uncertain(*delay) && !confounded.contains(delay)) {
+        let delay = free[index].0;
+        let finding = if matters(index) { "do not decide" } else { "hardly depend on" };
         warnings.push(warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
     }
     warnings
 }
 
-/// Whether the fits that raise one of two parameters lower the other.
-fn trade_off(found: &SearchResult, first: usize, second: usize) -> bool {
-    let products =
-        found.fits.iter().map(|fit| (fit[first] - found.fits[0][first]) * (fit[second] - found.fits[0][second]));
+/// Returns whether two parameters are negatively correlated across the fits.
+fn trade_off(search_result: &SearchResult, first: usize, second: usize) -> bool {
+    let products = search_result
+        .fits
+        .iter()
+        .map(|fit| (fit[first] - search_result.fits[0][first]) * (fit[second] - search_result.fits[0][second]));
     products.sum::<f64>() < 0.0
 }
 

@@ -1,5 +1,4 @@
-//! Judges expectations about nines. The values are computed per setting, and are used as the value of each of the
-//! setting's runs.
+//! Evaluates expectations about nines. Each value is computed once per setting, and used for all of the setting's runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -21,19 +20,20 @@ const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all 
 #[derive(Clone, Debug, Default)]
 pub struct Risks(BTreeMap<u32, SettingRisks>);
 
-/// The risks that an expectation refers to, each with the number of its setting.
+/// Returns the risks that an expectation refers to, each with its setting number.
 fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
     let Subject::Metric { query, versus, .. } = &expectation.subject else { return Vec::new() };
-    let asked = expectation.settings.iter().map(|setting| (*setting, query));
-    let others = versus.iter().flat_map(|versus| versus.settings.iter().flatten().map(|other| (*other, &versus.query)));
-    asked.chain(others).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
+    let subjects = expectation.settings.iter().map(|setting| (*setting, query));
+    let baselines =
+        versus.iter().flat_map(|versus| versus.settings.iter().flatten().map(|other| (*other, &versus.query)));
+    subjects.chain(baselines).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
 }
 
 pub(super) fn kind(query: &Query) -> Option<RiskKind> {
     if let Metric::Nines(kind) = query.metric { Some(kind) } else { None }
 }
 
-/// Whether an expectation is about nines, which runs alone cannot judge.
+/// Returns whether an expectation refers to nines, which cannot be evaluated from runs alone.
 pub fn is_about_nines(expectation: &Expectation) -> bool {
     !asked(expectation).is_empty()
 }
@@ -42,20 +42,21 @@ impl Risks {
     /// Computes the risks that the expectations need. Like `nines`, uses the ring of the scenario's own seed.
     ///
     /// # Errors
-    /// `nines` rejects a setting.
+    /// Fails if `nines` rejects a setting.
     pub fn compute(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, InputError> {
-        let all: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
+        let required: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
         let mut rows = BTreeMap::new();
-        let mut known = KnownRepairs::default();
+        let mut repair_cache = KnownRepairs::default();
         for setting in &loaded.settings {
-            let of_setting = all.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
-            let wanted: Vec<RiskKind> = of_setting.map(|(_, kind)| *kind).collect();
-            if !wanted.is_empty() {
-                let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &wanted)?;
-                let Ok(mut row) = experiment.run(None, &mut known, &SequentialRunner) else {
+            let setting_risks =
+                required.range((setting.number, RiskKind::AnyLoss)..(setting.number + 1, RiskKind::AnyLoss));
+            let kinds: Vec<RiskKind> = setting_risks.map(|(_, kind)| *kind).collect();
+            if !kinds.is_empty() {
+                let experiment = Experiment::new(setting, &loaded.files, loaded.base.seed.0, &kinds)?;
+                let Ok(mut row) = experiment.run(None, &mut repair_cache, &SequentialRunner) else {
                     unreachable!("nothing stops the pilots")
                 };
-                let ignores_w = wanted.iter().any(|kind| kind.is_loss()) && !wanted.contains(&RiskKind::LostWrite);
+                let ignores_w = kinds.iter().any(|kind| kind.is_loss()) && !kinds.contains(&RiskKind::LostWrite);
                 if ignores_w && experiment.has_partial_writes() {
                     row.notes.push(IGNORES_W.into());
                 }
@@ -65,7 +66,8 @@ impl Risks {
         Ok(Risks(rows))
     }
 
-    /// A risk's value, and whether it may be too low. `None` if it is inconclusive, or may be too low by any factor.
+    /// Returns a risk's value and whether it may be too low. Returns `None` if it is inconclusive, or may be too low by
+    /// any factor.
     pub fn value(&self, setting: u32, kind: RiskKind) -> Option<(f64, bool)> {
         let row = self.0.get(&setting).filter(|row| !row.is_only_lower_bound[kind as usize])?;
         match row.findings[kind as usize] {
@@ -76,35 +78,37 @@ impl Risks {
         }
     }
 
-    /// The doubts, biases and assumptions behind the values.
+    /// Returns the caveats, biases and assumptions behind the values.
     pub fn notices(&self) -> Vec<String> {
         let rows: Vec<SettingRisks> = self.0.values().cloned().collect();
         let texts = distinct_messages(&rows, |row| [row.doubts.clone(), row.biases(), row.notes.clone()].concat());
         texts.into_iter().chain(independence(&rows)).collect()
     }
 
-    /// Judges expectations about runs and about nines.
+    /// Evaluates both kinds of expectation: those about runs and those about nines.
     pub fn evaluate(&self, expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement> {
-        let with = |has_margin| check::evaluate(expectations, &WithRisks { runs, risks: self, has_margin });
-        let mut judgements = with(false);
+        let evaluate_with = |has_margin| check::evaluate(expectations, &WithRisks { runs, risks: self, has_margin });
+        let mut judgements = evaluate_with(false);
         if self.0.is_empty() {
             return judgements;
         }
-        let is_own: Vec<bool> = expectations.iter().map(is_about_nines).collect();
-        for (judgement, worst) in
-            judgements.iter_mut().zip(with(true)).filter(|(judgement, _)| is_own[judgement.expectation as usize])
+        let is_about_risks: Vec<bool> = expectations.iter().map(is_about_nines).collect();
+        for (judgement, with_margin) in judgements
+            .iter_mut()
+            .zip(evaluate_with(true))
+            .filter(|(judgement, _)| is_about_risks[judgement.expectation as usize])
         {
-            let doubt = self.0.get(&judgement.setting).and_then(|row| {
-                let floor = row
+            let reason = self.0.get(&judgement.setting).and_then(|row| {
+                let lower_bound_reason = row
                     .is_only_lower_bound
                     .iter()
                     .position(|is_only_lower_bound| *is_only_lower_bound)
-                    .and_then(|at| row.too_low[at]);
-                row.doubts.first().map(String::as_str).or(floor)
+                    .and_then(|index| row.too_low[index]);
+                row.doubts.first().map(String::as_str).or(lower_bound_reason)
             });
-            match (judgement.verdict, doubt) {
-                (Verdict::NotJudged, Some(doubt)) => judgement.because = doubt.into(),
-                (verdict, _) if verdict != worst.verdict => {
+            match (judgement.verdict, reason) {
+                (Verdict::NotJudged, Some(reason)) => judgement.because = reason.into(),
+                (verdict, _) if verdict != with_margin.verdict => {
                     judgement.verdict = Verdict::NotJudged;
                     judgement.because = TOO_CLOSE.into();
                     judgement.broken_by = None;
@@ -125,7 +129,7 @@ impl Risks {
 struct WithRisks<'a> {
     runs: &'a dyn Runs,
     risks: &'a Risks,
-    /// Whether values that may be too low get their [`margin`].
+    /// Whether values that may be too low are multiplied by their [`safety_factor`].
     has_margin: bool,
 }
 

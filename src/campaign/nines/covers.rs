@@ -1,4 +1,4 @@
-//! Counts covers by their form. A cover is a set of nodes, racks and regions whose failure takes down all owners of a
+//! Counts covers by their shape. A cover is a set of nodes, racks and regions whose failure takes down all owners of a
 //! range.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use super::ranges::Ranges;
 /// ranges.
 const LISTED_MAX: usize = 1 << 16;
 
-/// The size of a failure domain.
+/// The level of a failure domain in the topology.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Width {
     Node,
@@ -27,10 +27,10 @@ pub struct FailingDomain {
     pub name: usize,
 }
 
-/// The shape of a cover, without the identity of its parts. Covers with equal forms fail equally often.
+/// The shape of a cover, without the identity of its parts. Covers with the same shape fail equally often.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Form {
-    /// The width and region of each part, ascending.
+    /// The level and region of each part, in ascending order.
     pub parts: Vec<(Width, u32)>,
     /// For each part, the number of owners in it. There may be several lists, since ranges with the same cover can
     /// differ in these numbers.
@@ -38,18 +38,18 @@ pub struct Form {
 }
 
 pub struct Covers {
-    /// How many distinct covers have each form.
+    /// The number of distinct covers with each shape.
     pub counts: BTreeMap<Form, f64>,
     /// Whether the counts are from a sample, and so may be too high.
     pub are_upper_bounds: bool,
 }
 
-/// Parts, each with the number of owners in it.
+/// The parts of a cover, each with the number of owners in it.
 type Cover = Vec<(FailingDomain, u32)>;
 
 impl Covers {
     /// Counts the covers of all ranges. `parts` lists, for each node, the failure domains that contain it and can fail,
-    /// widest first. `None` if one range has too many covers.
+    /// widest first. Returns `None` if a range has too many covers.
     pub fn count(ranges: &Ranges, parts: &[Vec<FailingDomain>]) -> Option<Covers> {
         let step = (ranges.sets.len() * covers(&ranges.sets[0].owners, parts, 0)?.len()).div_ceil(LISTED_MAX).max(1);
         let mut distinct = BTreeMap::<Vec<FailingDomain>, BTreeSet<Vec<u32>>>::new();
@@ -67,16 +67,16 @@ impl Covers {
             *counts.entry(Form { parts, owners }).or_insert(0.0) += scale;
         }
         // Ranges share the covers with racks and regions, so a sample has already seen most of those.
-        let all: BTreeSet<FailingDomain> = parts.iter().flatten().copied().collect();
+        let domains: BTreeSet<FailingDomain> = parts.iter().flatten().copied().collect();
         if step > 1 {
-            for (form, count) in &mut counts {
-                let choices = |same: &[(Width, u32)]| {
-                    choose(all.iter().filter(|part| (part.width, part.region) == same[0]).count(), same.len())
+            for (shape, count) in &mut counts {
+                let choices = |group: &[(Width, u32)]| {
+                    choose(domains.iter().filter(|part| (part.width, part.region) == group[0]).count(), group.len())
                 };
-                *count = form.parts.chunk_by(|left, right| left == right).map(choices).product::<f64>().min(*count);
+                *count = shape.parts.chunk_by(|left, right| left == right).map(choices).product::<f64>().min(*count);
             }
         }
-        Some(Covers { counts, are_upper_bounds: step > 1 && all.iter().any(|part| part.width != Width::Node) })
+        Some(Covers { counts, are_upper_bounds: step > 1 && domains.iter().any(|part| part.width != Width::Node) })
     }
 }
 
@@ -88,19 +88,22 @@ fn covers(owners: &[usize], parts: &[Vec<FailingDomain>], depth: usize) -> Optio
         let Some(part) = parts[owner].get(depth) else { return Some(Vec::new()) };
         groups.entry(*part).or_default().push(owner);
     }
-    let mut all = vec![Cover::new()];
-    for (part, within) in groups {
-        let mut found = covers(&within, parts, depth + 1)?;
-        found.push(vec![(part, within.len() as u32)]);
-        if all.len() * found.len() > LISTED_MAX {
+    let mut combinations = vec![Cover::new()];
+    for (part, part_owners) in groups {
+        let mut options = covers(&part_owners, parts, depth + 1)?;
+        options.push(vec![(part, part_owners.len() as u32)]);
+        if combinations.len() * options.len() > LISTED_MAX {
             return None;
         }
-        all = all.iter().flat_map(|begun| found.iter().map(move |more| [&begun[..], more].concat())).collect();
+        combinations = combinations
+            .iter()
+            .flat_map(|prefix| options.iter().map(move |suffix| [&prefix[..], suffix].concat()))
+            .collect();
     }
-    Some(all)
+    Some(combinations)
 }
 
-/// The binomial coefficient.
-pub fn choose(all: usize, some: usize) -> f64 {
-    (0..some).map(|taken| (all - taken) as f64 / (taken + 1) as f64).product()
+/// Returns the binomial coefficient "n choose k".
+pub fn choose(n: usize, k: usize) -> f64 {
+    (0..k).map(|i| (n - i) as f64 / (i + 1) as f64).product()
 }

@@ -18,34 +18,35 @@ pub struct Episode {
     pub length: Option<f64>,
     /// The importance-sampling weight at the end of the episode.
     pub weight: f64,
-    /// Whether any data lost its last copy, and the share of such data, each multiplied by the weight.
+    /// Whether any data lost its last copy, and the fraction of such data, each multiplied by the weight.
     pub harms: [f64; 2],
-    /// The times that copying took. Meaningful only for a pilot, which is an episode with a single failure.
+    /// The copy times. Meaningful only for a pilot, which is an episode with a single failure.
     pub copy: CopyTimes,
 }
 
+/// Computes the outcome of an episode from its events.
 pub struct Account<'a> {
     ranges: &'a Ranges,
     draw: &'a Draw,
     /// For each key, the owners that lack a copy of it.
     missing: BTreeMap<u32, SmallVec<[usize; 4]>>,
     lost: BTreeSet<u32>,
-    /// Nodes that do not serve.
+    /// The nodes that are not serving.
     down: Vec<usize>,
-    /// When a node last began to serve.
+    /// Nanoseconds from the start of the episode until a node last started serving.
     served_after: f64,
-    /// The share of the data copied so far, and the sum over pieces of share × arrival time.
+    /// The fraction of the data copied so far, and the sum over pieces of fraction × arrival time.
     copied: (f64, f64),
-    /// By set of owners: when one of its keys was last copied.
+    /// For each owner set, when one of its keys was last copied.
     copied_after: BTreeMap<usize, f64>,
     episode: Episode,
 }
 
 impl<'a> Account<'a> {
-    pub fn new(ranges: &'a Ranges, draw: &'a Draw) -> Account<'a> {
+    pub fn new(ranges: &'a Ranges, schedule: &'a Draw) -> Account<'a> {
         Account {
             ranges,
-            draw,
+            draw: schedule,
             missing: BTreeMap::new(),
             lost: BTreeSet::new(),
             down: Vec::new(),
@@ -56,26 +57,29 @@ impl<'a> Account<'a> {
         }
     }
 
-    /// Whether the episode has ended. Later events are ignored.
+    /// Returns whether the episode has ended. Later events are ignored.
     pub fn is_over(&self) -> bool {
         self.episode.length.is_some()
     }
 
     pub fn finish(self) -> Episode {
-        // Nothing was copied, as happens when N is 1.
-        let [byte, set] = match self.copied {
+        // Nothing may have been copied, as happens when N is 1.
+        let [mean_byte_time, mean_set_time] = match self.copied {
             (0.0, _) => [0.0; 2],
             (share, times) => [times / share, mean(self.copied_after.into_values())],
         };
-        Episode { copy: [byte, set, self.served_after, self.episode.length.unwrap_or(0.0)], ..self.episode }
+        Episode {
+            copy: [mean_byte_time, mean_set_time, self.served_after, self.episode.length.unwrap_or(0.0)],
+            ..self.episode
+        }
     }
 
     /// Records that a node stops or starts serving.
-    pub fn set_serving(&mut self, now: Span, node: usize, serves: bool) {
-        if self.is_over() || serves != self.down.contains(&node) {
+    pub fn set_serving(&mut self, now: Span, node: usize, is_serving: bool) {
+        if self.is_over() || is_serving != self.down.contains(&node) {
             return;
         }
-        if serves {
+        if is_serving {
             self.down.retain(|&other| other != node);
             self.served_after = (now - START).0 as f64;
         } else {
@@ -84,7 +88,7 @@ impl<'a> Account<'a> {
         self.end_if_restored(now);
     }
 
-    /// Records that a node that is down has lost all its copies.
+    /// Records that a crashed node has lost all its copies.
     pub fn on_disk_lost(&mut self, now: Span, node: usize) {
         if self.is_over() {
             return;
@@ -108,7 +112,7 @@ impl<'a> Account<'a> {
                 self.lost.insert(key);
             }
         }
-        // Nothing is left to repair, and perhaps no member that could take a command.
+        // If all data is lost, nothing is left to repair, and there may be no member left to accept a command.
         if self.lost.len() == ranges.samples.len() {
             self.end(now);
         }
@@ -118,9 +122,9 @@ impl<'a> Account<'a> {
     pub fn on_copy(&mut self, now: Span, node: usize, key: u32) {
         let Some(lacking) = self.missing.get_mut(&key).filter(|lacking| lacking.contains(&node)) else { return };
         let sample = self.ranges.samples[key as usize];
-        let after = (now - START).0 as f64;
-        self.copied = (self.copied.0 + sample.share, self.copied.1 + sample.share * after);
-        self.copied_after.insert(self.ranges.all[sample.range].set, after);
+        let elapsed = (now - START).0 as f64;
+        self.copied = (self.copied.0 + sample.share, self.copied.1 + sample.share * elapsed);
+        self.copied_after.insert(self.ranges.all[sample.range].set, elapsed);
         lacking.retain(|other| *other != node);
         if lacking.is_empty() {
             self.missing.remove(&key);
@@ -142,7 +146,7 @@ impl<'a> Account<'a> {
     }
 }
 
-/// Nanoseconds from the start of an empty node, indexed by [`Until`].
+/// Nanoseconds from the start of an empty node to each `RepairMilestone`.
 pub type CopyTimes = [f64; 4];
 
 pub fn mean(values: impl Iterator<Item = f64>) -> f64 {

@@ -1,12 +1,12 @@
-//! Draws the failures of an episode, and the weight that undoes their bias.
+//! Samples the failures of an episode by importance sampling, along with the weight that removes the bias.
 //!
-//! Every disk fails at its true rate. In addition, failures are forced on the nodes that share ranges with those that have
-//! failed, at the rate 1/(h + s), where h is about the length of a repair and s the time since forcing began. The weight
-//! is the likelihood ratio of the true process to this one. Between failures it grows in proportion to h + s, and a
-//! failure multiplies it by its true rate over its whole rate.
+//! Every disk fails at its true rate. In addition, failures are forced on the nodes that share ranges with those that
+//! have failed, at the rate 1/(h + s), where h is about the length of a repair and s the time since forcing began. The
+//! weight is the likelihood ratio of the true process to this one. Between failures it grows in proportion to h + s,
+//! and a failure multiplies it by its true rate divided by its total rate.
 //!
 //! Since true failures are never suppressed and forcing stops when all owners of a range have failed, weights stay
-//! moderate also where failures of other nodes are common.
+//! moderate even when failures of other nodes are common.
 
 use super::ranges::Ranges;
 use crate::kernel::math;
@@ -18,7 +18,7 @@ use crate::scenario::build::failures::Failure;
 pub const FAILURES_MAX: usize = 64;
 /// The number of mean repair times after which an episode is cut off.
 pub const REPAIRS_MAX: f64 = 50.0;
-/// The share of forced failures that go to the ranges with the most failed owners. The rest go to any range with a
+/// The fraction of forced failures that go to the ranges with the most failed owners. The rest go to any range with a
 /// failed owner.
 const FOCUS: f64 = 0.8;
 /// The time of the first failure. A step at 0 would precede the start of the nodes' first incarnations.
@@ -27,9 +27,9 @@ pub const START: Span = Span(1);
 /// The failures of an episode.
 #[derive(Clone, Debug)]
 pub struct Draw {
-    /// In the order of time; the first is at [`START`].
+    /// The failures in chronological order. The first is at [`FIRST_FAILURE_TIME`].
     pub failures: Vec<Failure>,
-    /// The failures are complete up to this time.
+    /// The time up to which failures were sampled.
     pub horizon: Span,
     /// The intervals between failures. A failure of a node that is already down also starts a new interval.
     intervals: Vec<Interval>,
@@ -50,19 +50,19 @@ impl Interval {
 }
 
 impl Draw {
-    /// One failure, and no other.
+    /// Creates a schedule with a single failure.
     pub fn single(failure: Failure, horizon: Span) -> Draw {
         let intervals = vec![Interval { from: failure.at, weight: 1.0, scale: f64::INFINITY }];
         Draw { failures: vec![failure], horizon, intervals }
     }
 
-    /// The importance-sampling weight at `time`, including the effect of a failure at exactly that time.
+    /// Returns the importance-sampling weight at `time`, including the effect of a failure at exactly that time.
     pub fn weight_at(&self, time: Span) -> f64 {
         self.intervals[self.intervals.partition_point(|interval| interval.from <= time) - 1].weight_at(time)
     }
 }
 
-/// Draws the failures of episodes by importance sampling.
+/// Samples the failures of episodes by importance sampling.
 #[derive(Clone, Copy, Debug)]
 pub struct Forcing<'a> {
     pub ranges: &'a Ranges,
@@ -76,46 +76,46 @@ pub struct Forcing<'a> {
 }
 
 impl Forcing<'_> {
-    /// The failure rate of all nodes together, per nanosecond.
+    /// Returns the combined failure rate of all nodes, per nanosecond.
     pub fn total_rate(&self) -> f64 {
         self.ranges.members.len() as f64 * self.rate
     }
 
-    /// The time until a failure is repaired if nothing else fails.
+    /// Returns the time to repair a failure if nothing else fails.
     fn length(&self) -> f64 {
         self.wait.0 as f64 + self.copy_time
     }
 
-    /// Draws an episode.
+    /// Samples the failures of one episode.
     pub fn draw(&self, stream: &mut Stream) -> Draw {
         // Cap the horizon so that time arithmetic cannot overflow.
         let horizon = START + Span((REPAIRS_MAX * self.length()).min(Span::MAX.0 as f64 / 2.0) as u64);
-        let mut at = START;
+        let mut time = START;
         let mut node = self.any_member(stream);
         let mut weight = 1.0;
-        let mut draw = Draw { failures: Vec::new(), horizon, intervals: Vec::new() };
+        let mut schedule = Draw { failures: Vec::new(), horizon, intervals: Vec::new() };
         let mut state = ForcingState { chances: Vec::new(), scale: 0.0, hits: 0 };
         loop {
-            if !draw.failures.iter().any(|earlier| earlier.node == node && at <= earlier.until()) {
-                draw.failures.push(Failure::of_disk(at, node, self.wait));
-                self.retarget(&mut state, &draw.failures);
+            if !schedule.failures.iter().any(|earlier| earlier.node == node && time <= earlier.until()) {
+                schedule.failures.push(Failure::of_disk(time, node, self.wait));
+                self.retarget(&mut state, &schedule.failures);
             }
             let scale = if state.chances.is_empty() { f64::INFINITY } else { state.scale };
-            let interval = Interval { from: at, weight, scale };
-            draw.intervals.push(interval);
+            let interval = Interval { from: time, weight, scale };
+            schedule.intervals.push(interval);
 
-            let natural = -math::ln_1p(-stream.unit()) / self.total_rate();
-            let unit = stream.unit();
-            let forced = if scale.is_finite() { scale * unit / (1.0 - unit) } else { f64::INFINITY };
-            let gap = Span((natural.min(forced) as u64).max(1));
-            at = at + gap;
-            if at >= horizon || draw.intervals.len() == FAILURES_MAX {
-                return Draw { horizon: horizon.min(at), ..draw };
+            let natural_gap = -math::ln_1p(-stream.unit()) / self.total_rate();
+            let uniform = stream.unit();
+            let forced_gap = if scale.is_finite() { scale * uniform / (1.0 - uniform) } else { f64::INFINITY };
+            let gap = Span((natural_gap.min(forced_gap) as u64).max(1));
+            time = time + gap;
+            if time >= horizon || schedule.intervals.len() == FAILURES_MAX {
+                return Draw { horizon: horizon.min(time), ..schedule };
             }
-            node = if forced < natural { pick(stream, &state.chances) } else { self.any_member(stream) };
+            node = if forced_gap < natural_gap { pick(stream, &state.chances) } else { self.any_member(stream) };
             state.scale += gap.0 as f64;
             let forced_rate = state.chances.get(node).map_or(0.0, |chance| chance / state.scale);
-            weight = interval.weight_at(at) * self.rate / (self.rate + forced_rate);
+            weight = interval.weight_at(time) * self.rate / (self.rate + forced_rate);
         }
     }
 
@@ -143,9 +143,9 @@ impl Forcing<'_> {
         state.chances = self.targets(&failed);
     }
 
-    /// By node: its chance to get the next forced failure. Empty if all owners of a range have failed.
+    /// Returns each node's probability of getting the next forced failure. Empty if all owners of a range have failed.
     fn targets(&self, failed: &[usize]) -> Vec<f64> {
-        // By node: the most failed owners among its ranges.
+        // For each node, the largest number of failed owners in any of its ranges.
         let mut depths = vec![0; self.ranges.owned.len()];
         for owners in failed.iter().flat_map(|&node| &self.ranges.owned[node]).map(|&range| self.ranges.owners(range)) {
             let depth = owners.iter().filter(|owner| failed.contains(owner)).count();
@@ -165,21 +165,21 @@ impl Forcing<'_> {
             }
         }
         let deepest = depths.iter().copied().max().unwrap_or(0);
-        let count = |least: usize| depths.iter().filter(|&&depth| depth >= least).count() as f64;
-        let of_any = (1.0 - FOCUS) / count(1);
-        let of_deepest = FOCUS / count(deepest);
-        let chance = |&depth: &usize| match depth {
+        let count = |min_depth: usize| depths.iter().filter(|&&depth| depth >= min_depth).count() as f64;
+        let base_probability = (1.0 - FOCUS) / count(1);
+        let focus_probability = FOCUS / count(deepest);
+        let probability = |&depth: &usize| match depth {
             0 => 0.0,
-            _ if depth == deepest => of_any + of_deepest,
-            _ => of_any,
+            _ if depth == deepest => base_probability + focus_probability,
+            _ => base_probability,
         };
-        depths.iter().map(chance).collect()
+        depths.iter().map(probability).collect()
     }
 }
 
-/// The state of forcing.
+/// The current rate and targets of forced failures.
 struct ForcingState {
-    /// By node; empty while nothing is forced.
+    /// Each node's probability of getting the next forced failure; empty while nothing is forced.
     chances: Vec<f64>,
     /// The reciprocal of the forcing rate, in nanoseconds.
     scale: f64,
@@ -187,14 +187,14 @@ struct ForcingState {
     hits: usize,
 }
 
-/// Draws an index in proportion to these weights.
+/// Samples an index with probability proportional to its weight.
 fn pick(stream: &mut Stream, weights: &[f64]) -> usize {
-    let mut left = stream.unit() * weights.iter().sum::<f64>();
+    let mut remaining = stream.unit() * weights.iter().sum::<f64>();
     let mut picked = 0;
     for (index, weight) in weights.iter().enumerate().filter(|(_, weight)| **weight > 0.0) {
         picked = index;
-        left -= weight;
-        if left < 0.0 {
+        remaining -= weight;
+        if remaining < 0.0 {
             break;
         }
     }

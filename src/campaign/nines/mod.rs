@@ -1,9 +1,9 @@
 //! Estimates durability and availability from failure rates (`docs/methods/nines.md`).
 //!
-//! `sum` adds up the risks over the ring's cut sets, the sets of failures that lose data or a quorum. It uses the
-//! repair times that `repairs` measures by running the protocol in a scaled-down `model`. `writes` adds the loss of
-//! writes that some owners missed. On request, `check` simulates episodes in which disks fail during a repair:
-//! `forcing` draws the failures, `episode` counts the harm, and `series` turns the harm into rates.
+//! `analytic` adds up the risks over the ring's cut sets, the sets of failures that lose data or a quorum. It uses the
+//! repair times that `repairs` measures by running the protocol in a scaled-down `model`. `lost_writes` adds the loss
+//! of writes that some owners missed. On request, `cross_check` simulates episodes in which disks fail during a repair:
+//! `failure_sampler` samples the failures, `episode` tracks the losses, and `rate_estimator` turns them into rates.
 
 mod bound;
 mod catch_up;
@@ -67,119 +67,121 @@ pub struct Experiment<'a> {
 struct Question {
     kind: RiskKind,
     case: QuorumCase,
-    /// The index in `Experiment::exposures` of the question's cut sets, which other questions may share.
+    /// The index in `RiskAnalysis::fault_trees` of this query's cut sets, which other queries may share.
     exposure: usize,
 }
 
 impl<'a> Experiment<'a> {
-    /// Validates a setting, and finds the cut sets for the `wanted` risks on the ring that `seed` gives.
+    /// Validates a setting, and finds the cut sets for the `requested` risks on the ring generated from `seed`.
     ///
     /// # Errors
-    /// The setting has no failure rates, or uses a feature that `nines` does not support.
-    pub fn new(setting: &'a Setting, files: &'a Files, seed: u64, wanted: &[RiskKind]) -> Result<Self, InputError> {
+    /// Fails if the setting has no failure rates, or uses a feature that `nines` does not support.
+    pub fn new(setting: &'a Setting, files: &'a Files, seed: u64, requested: &[RiskKind]) -> Result<Self, InputError> {
         let Some(failures) = &setting.spec.failures else {
             return Err(InputError::new(format!("`nines` needs failure rates, such as {}", Failures::EXAMPLE)));
         };
         let classes = FailureClass::all(failures, files)?;
-        if let Some(at) = classes.iter().position(|class| !class.down_for.mean().is_finite()) {
+        if let Some(index) = classes.iter().position(|class| !class.down_for.mean().is_finite()) {
             let error = InputError::new("`nines` needs a distribution with a finite mean");
-            return Err(error.field(failures.entries()[at].wait_path()));
+            return Err(error.field(failures.entries()[index].wait_path()));
         }
         let model = Model::new(&setting.spec, seed, files)?;
-        let mut questions = Vec::<Question>::new();
-        let mut exposures = Vec::new();
-        for &kind in wanted.iter().filter(|kind| failures.loses_disks() || !kind.is_loss()) {
+        let mut queries = Vec::<Question>::new();
+        let mut fault_trees = Vec::new();
+        for &kind in requested.iter().filter(|kind| failures.loses_disks() || !kind.is_loss()) {
             for case in
                 model.quorums.cases(kind).iter().filter(|case| case.levels.iter().any(|quotas| !quotas.is_empty()))
             {
-                let is_alike =
+                let has_same_cut_sets =
                     |other: &&Question| other.kind.is_loss() == kind.is_loss() && other.case.levels == case.levels;
-                let exposure = questions.iter().find(is_alike).map_or(exposures.len(), |other| other.exposure);
-                if exposure == exposures.len() {
-                    exposures.push(Exposure::new(&model, &classes, kind, case).ok_or_else(too_many_cuts)?);
+                let fault_tree =
+                    queries.iter().find(has_same_cut_sets).map_or(fault_trees.len(), |other| other.exposure);
+                if fault_tree == fault_trees.len() {
+                    fault_trees.push(Exposure::new(&model, &classes, kind, case).ok_or_else(too_many_cuts)?);
                 }
-                questions.push(Question { kind, case: case.clone(), exposure });
+                queries.push(Question { kind, case: case.clone(), exposure: fault_tree });
             }
         }
-        let has_writes = questions.iter().any(|question| question.kind == RiskKind::LostWrite);
-        let writes = has_writes.then(|| Writes::new(&setting.spec, files, &model, &classes));
-        Ok(Experiment { setting, model, classes, questions, exposures, writes })
+        let has_writes = queries.iter().any(|query| query.kind == RiskKind::LostWrite);
+        let write_loss = has_writes.then(|| Writes::new(&setting.spec, files, &model, &classes));
+        Ok(Experiment { setting, model, classes, questions: queries, exposures: fault_trees, writes: write_loss })
     }
 
-    /// Whether some clients' writes are acknowledged before all owners have them.
+    /// Returns whether some clients' writes are acknowledged before all owners have them.
     pub fn has_partial_writes(&self) -> bool {
         writes::fewest_copies(&self.model) < self.model.ranges.copies()
     }
 
-    /// Measures the repair times and computes the risks. If `goal` asks for a check, also simulates its episodes.
+    /// Measures the repair times and computes the risks. Also simulates episodes if `options` requests a cross-check.
     ///
     /// # Errors
-    /// The runner was aborted.
+    /// Fails if the runner is aborted.
     pub fn run(
         &self,
-        goal: Option<&Goal>,
-        known: &mut KnownRepairs,
+        options: Option<&Goal>,
+        repair_cache: &mut KnownRepairs,
         runner: &dyn Runner,
     ) -> Result<SettingRisks, Abort> {
-        let mut row = self.empty_row();
-        let repairs = match known.get_or_measure(&self.model, &self.classes, runner)? {
+        let mut risks = self.empty_row();
+        let repairs = match repair_cache.get_or_measure(&self.model, &self.classes, runner)? {
             Ok(repairs) => repairs,
-            Err(doubt) => {
+            Err(reason) => {
                 for kind in self.kinds() {
-                    row.findings[kind as usize] = Finding::Inconclusive;
+                    risks.findings[kind as usize] = Finding::Inconclusive;
                 }
-                row.doubts.push(doubt.to_string());
-                return Ok(row);
+                risks.doubts.push(reason.to_string());
+                return Ok(risks);
             }
         };
         let worst: Vec<_> = RiskKind::ALL.iter().filter_map(|&kind| self.worst(kind, &repairs)).collect();
-        let with_case = |kind: RiskKind| worst.iter().find(|(estimate, _)| estimate.kind == kind);
-        let of = |kind: RiskKind| with_case(kind).map(|(estimate, _)| estimate);
-        if let Some((any, share)) = of(RiskKind::AnyLoss).zip(of(RiskKind::LostShare)) {
-            row.losses_per_year = Some(any.sum);
-            row.loss_size = Some((share.sum / any.sum).min(1.0));
-            row.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
-            let cause = self.classes.iter().find(|class| class.name == any.cause.name).expect("it is one of them");
-            row.story = Some(story::story(&self.model, cause, &repairs));
+        let find_worst = |kind: RiskKind| worst.iter().find(|(estimate, _)| estimate.kind == kind);
+        let estimate_for = |kind: RiskKind| find_worst(kind).map(|(estimate, _)| estimate);
+        if let Some((any_loss, lost_share)) = estimate_for(RiskKind::AnyLoss).zip(estimate_for(RiskKind::LostShare)) {
+            risks.losses_per_year = Some(any_loss.sum);
+            risks.loss_size = Some((lost_share.sum / any_loss.sum).min(1.0));
+            risks.repair_time = repairs.mean_repair.map(|time| Span(time as u64));
+            let cause = self.classes.iter().find(|class| class.name == any_loss.cause.name).expect("it is one of them");
+            risks.story = Some(story::story(&self.model, cause, &repairs));
         }
-        row.time_scale = repairs.time_scale;
-        row.independence = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes]
-            .map(|kind| with_case(kind).and_then(|(_, case)| self.with_correlated_failures(kind, case, &repairs)));
+        risks.time_scale = repairs.time_scale;
+        risks.independence = [RiskKind::AnyLoss, RiskKind::Reads, RiskKind::Writes]
+            .map(|kind| find_worst(kind).and_then(|(_, case)| self.with_correlated_failures(kind, case, &repairs)));
         for (requests, kinds) in [
             ("reads", [RiskKind::Reads, RiskKind::ReadOutages]),
             ("writes", [RiskKind::Writes, RiskKind::WriteOutages]),
         ] {
-            let case = kinds.into_iter().find_map(with_case).map(|(_, case)| case);
+            let case = kinds.into_iter().find_map(find_worst).map(|(_, case)| case);
             let group = if self.model.quorums.cases(kinds[0]).len() > 1 {
                 case.and_then(|case| case.group.as_ref())
             } else {
                 None
             };
-            row.notes.extend(
+            risks.notes.extend(
                 group.map(|group| format!("the quorum of {requests} is that of the clients `{group}`, who fare worst")),
             );
         }
         for (estimate, _) in worst {
-            row.add(estimate);
+            risks.add(estimate);
         }
-        match (goal.filter(|goal| goal.has_check), self.classes.iter().find(|class| class.name == "disk")) {
-            (Some(goal), Some(disk)) => check::run(&self.model, disk, &repairs, goal, runner, &mut row)?,
-            (Some(_), None) => row.notes.push(check::NOTHING_TO_CHECK.into()),
+        match (options.filter(|options| options.has_check), self.classes.iter().find(|class| class.name == "disk")) {
+            (Some(options), Some(disk)) => check::run(&self.model, disk, &repairs, options, runner, &mut risks)?,
+            (Some(_), None) => risks.notes.push(check::NOTHING_TO_CHECK.into()),
             (None, _) => {}
         }
-        Ok(row)
+        Ok(risks)
     }
 
-    /// The estimate for the clients with the highest risk, including any doubt about the estimates for other clients.
+    /// Returns the estimate for the clients with the highest risk, including the caveats of the estimates for other
+    /// clients.
     fn worst(&self, kind: RiskKind, repairs: &Repairs) -> Option<(Estimate, &QuorumCase)> {
-        let estimates = self.questions.iter().filter(|question| question.kind == kind).map(|question| {
-            let exposure = &self.exposures[question.exposure];
-            let estimate = exposure.estimate(&self.model, repairs, kind, &question.case);
+        let estimates = self.questions.iter().filter(|query| query.kind == kind).map(|query| {
+            let fault_tree = &self.exposures[query.exposure];
+            let estimate = fault_tree.estimate(&self.model, repairs, kind, &query.case);
             match &self.writes {
                 Some(writes) if kind == RiskKind::LostWrite => {
-                    (writes.estimate(estimate, exposure, (&self.model, &self.classes), repairs), &question.case)
+                    (writes.estimate(estimate, fault_tree, (&self.model, &self.classes), repairs), &query.case)
                 }
-                _ => (estimate, &question.case),
+                _ => (estimate, &query.case),
             }
         });
         estimates.reduce(|left, right| {
@@ -196,18 +198,18 @@ impl<'a> Experiment<'a> {
     }
 
     fn kinds(&self) -> impl Iterator<Item = RiskKind> {
-        self.questions.iter().map(|question| question.kind)
+        self.questions.iter().map(|query| query.kind)
     }
 
-    /// If all failures are of single nodes: the risk after adding a kind of correlated failure that field studies
-    /// report. For losses that is the power outage of Cidon et al. 2013, and for quorums the rack outage of Ford et al.
-    /// 2010.
+    /// Returns the risk after adding a correlated failure that field studies report, provided that all failures are of
+    /// single nodes. For losses that is the power outage of Cidon et al. 2013, and for quorums the rack outage of Ford
+    /// et al. 2010.
     fn with_correlated_failures(&self, kind: RiskKind, case: &QuorumCase, repairs: &Repairs) -> Option<f64> {
         if !self.classes.iter().all(|class| class.failure_domain == FailureDomain::Node) {
             return None;
         }
         let yearly = FailureClass { rate: 1.0 / YEAR.0 as f64, ..self.classes[0].clone() };
-        let usual = if kind.is_loss() {
+        let correlated = if kind.is_loss() {
             FailureClass { failure_domain: FailureDomain::Burst(0.01), ..yearly }
         } else {
             let down_for = Dist::Constant(Span::from_secs(3_600).0);
@@ -219,8 +221,8 @@ impl<'a> Experiment<'a> {
                 ..yearly
             }
         };
-        let exposure = Exposure::new(&self.model, &[&self.classes[..], &[usual]].concat(), kind, case)?;
-        Some(row::risk_of(kind, exposure.sum(repairs, kind, None)))
+        let fault_tree = Exposure::new(&self.model, &[&self.classes[..], &[correlated]].concat(), kind, case)?;
+        Some(row::risk_of(kind, fault_tree.sum(repairs, kind, None)))
     }
 
     fn empty_row(&self) -> SettingRisks {
@@ -231,29 +233,29 @@ impl<'a> Experiment<'a> {
         SettingRisks { setting, values, data, time_scale: 1.0, notes: self.notes(), ..SettingRisks::default() }
     }
 
-    /// Notes on the ways in which the estimate simplifies the scenario.
+    /// Returns notes on how the estimate simplifies the scenario.
     fn notes(&self) -> Vec<String> {
         let spec = &self.setting.spec;
         let ranges = &self.model.ranges;
-        let has_disks = self.classes.iter().any(|class| class.loses_disks);
+        let loses_disks = self.classes.iter().any(|class| class.loses_disks);
         let has_data = model::data(spec) > 0.0;
         let storage: &Storage = &spec.cluster.storage;
-        let instant: Storage = defaults();
+        let default_storage: Storage = defaults();
         let has_limits = spec.network.bandwidth.0.is_some()
             || spec.network.loss.0 > 0.0
             || spec.network.links.iter().any(|link| link.bandwidth.is_some() || link.loss.is_some())
-            || (&storage.read, &storage.write) != (&instant.read, &instant.write);
+            || (&storage.read, &storage.write) != (&default_storage.read, &default_storage.write);
         let mechanism = if self.model.replaces() { "transfer" } else { "anti_entropy" };
         let unthrottled = format!(
             "without `cluster.{mechanism}.throttle` or `failures.receiver_limit`, copying the data takes no time"
         );
         let has_stand_ins =
-            ranges.has_stand_ins && self.questions.iter().any(|question| question.case.quorum == Quorum::Sloppy);
+            ranges.has_stand_ins && self.questions.iter().any(|query| query.case.quorum == Quorum::Sloppy);
         let notes = [
-            (has_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
-            (has_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),
+            (loses_disks && !has_data, "without `cluster.data`, copying the data takes no time"),
+            (loses_disks && has_data && model::throttle(spec).is_none(), unthrottled.as_str()),
             (
-                has_disks && has_data && has_limits,
+                loses_disks && has_data && has_limits,
                 "only the throttle and `failures.receiver_limit` pace a repair here; bandwidth, lost messages and the \
                  service times of storage do not",
             ),

@@ -1,8 +1,9 @@
-//! The scale model of a setting, in which the protocol repairs the failures of an episode.
+//! A scaled-down model of a setting, in which the protocol repairs the failures of an episode.
 //!
-//! Data is scaled down, and throttles with it. So is time: a repair of hours would spend millions of events on gossip.
-//! Waits, transfers, network delays and long periods shrink by one factor, while the protocol's timers of about a second
-//! do not. They are the only error of the model, and the factor is chosen so that they stay small against a repair.
+//! The data volume and the throttles are scaled down together. Time is compressed too, because a repair of several
+//! hours would spend millions of events on gossip. Waits, transfers, network delays and long periods shrink by one
+//! factor, while the protocol's timers of about a second do not. These timers are the model's only error, and the
+//! factor is chosen so that they stay short compared with a repair.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -32,11 +33,11 @@ use crate::scenario::spec::{
     Cluster, Detector, Failures, Link, Map, Mechanism, OrNever, OrUnlimited, Ring, Select, Spec, TokenChoice,
 };
 
-/// A period is not shortened below this, since it would cost events and gain no accuracy.
+/// Periods are not shortened below this, since that would cost events and gain no accuracy.
 const PERIOD_MIN: Span = Span::from_secs(1);
 /// The maximum number of ranges, since each episode places and loads all of them.
 const RANGES_MAX: u32 = 1 << 18;
-/// Events between two checks of whether the episode is over.
+/// The number of events between checks for the end of the episode.
 const SLICE: u64 = 256;
 
 /// A setting stripped of its clients and faults, in which repairs are simulated.
@@ -47,11 +48,11 @@ pub struct Model<'a> {
     pub ranges: Ranges,
     pub quorums: Quorums,
     pub name_table: NameTable,
-    /// The run configuration. If disks can be lost, it has the keys that stand for the data.
+    /// The run configuration. If disks can be lost, it includes the keys that represent the data.
     config: RunConfig,
 }
 
-/// A time-scaled setting, in which one simulated second stands for `factor` real seconds.
+/// A time-scaled setting, in which one simulated second represents `factor` real seconds.
 pub struct Scaled {
     spec: Spec,
     factor: f64,
@@ -62,12 +63,12 @@ impl<'a> Model<'a> {
     /// Builds the model of a setting.
     ///
     /// # Errors
-    /// The setting cannot be turned into a run, or `nines` does not support its ring.
+    /// Fails if the setting cannot be turned into a run, or `nines` does not support its ring.
     pub fn new(spec: &Spec, seed: u64, files: &'a Files) -> Result<Model<'a>, InputError> {
         if spec.cluster.ring == Ring::Modulo {
             return Err(InputError::new("`nines` judges key ranges, and \"modulo\" has none").field("cluster.ring"));
         }
-        let with_clients = spec;
+        let original_spec = spec;
         let spec = idle(spec, seed);
         let mut config = config_or_error(&spec, seed, files)?;
         let layout = config.layout();
@@ -80,32 +81,32 @@ impl<'a> Model<'a> {
             (config.keys, config.texts) = ranges.keys();
             config.precomputed = Arc::new(Precomputed::of(&config));
         }
-        let quorums = Quorums::new(with_clients, &config, &ranges)?;
+        let quorums = Quorums::new(original_spec, &config, &ranges)?;
         Ok(Model { quorums, name_table: NameTable::of(&spec), spec, files, ranges, config })
     }
 
-    /// Whether new nodes take the place of failed ones.
+    /// Returns whether failed nodes are replaced by new ones.
     pub fn replaces(&self) -> bool {
         self.spec.failures.as_ref().is_some_and(Failures::replaces)
     }
 
-    /// A guess at the time to refill a node, in real nanoseconds: one source at its throttle.
+    /// Estimates the time to refill a node in real nanoseconds, assuming one source that sends at its throttle.
     pub fn guessed_copy_time(&self) -> f64 {
-        let of_node = data(&self.spec) * self.ranges.copies() as f64 / self.ranges.members.len() as f64;
+        let node_bytes = data(&self.spec) * self.ranges.copies() as f64 / self.ranges.members.len() as f64;
         let cluster = &self.spec.cluster;
         let gossip = cluster.membership.gossip_every.0.map_or(0, |every| every.0);
         let mut waits = gossip as f64 + self.repair_period() * self.rounds_per_cycle();
         if self.replaces() {
             waits += (cluster.membership.replacement_wait + cluster.transfer.wait).0 as f64;
         }
-        throttle(&self.spec).map_or(0.0, |throttle| of_node / throttle * 1e9) + waits
+        throttle(&self.spec).map_or(0.0, |throttle| node_bytes / throttle * 1e9) + waits
     }
 
     fn repair_period(&self) -> f64 {
         self.spec.cluster.anti_entropy.as_on().and_then(|repair| repair.every).map_or(0.0, |every| every.0 as f64)
     }
 
-    /// The fewest rounds of anti-entropy that cover all ranges of a node.
+    /// Returns the minimum number of anti-entropy rounds that cover all ranges of a node.
     fn rounds_per_cycle(&self) -> f64 {
         if self.spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.pairs != Pairs::OneRange) {
             return 1.0;
@@ -114,12 +115,12 @@ impl<'a> Model<'a> {
         ((self.ranges.all.len() * copies * (copies - 1)) as f64 / self.ranges.members.len() as f64).max(1.0)
     }
 
-    /// The largest factor of time at which the shortest period stretches a copy by a tenth at most.
+    /// Returns the largest time scale at which the minimum period lengthens a copy by at most a tenth.
     pub fn factor_max(&self, copy_time: f64) -> f64 {
         self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / PERIOD_MIN.0 as f64
     }
 
-    /// Scales the setting so that one second stands for `factor` seconds, and sources are `slowdown` times slower.
+    /// Scales the setting so that one second represents `factor` seconds, and sources are `slowdown` times slower.
     pub fn scaled(&self, factor: f64, slowdown: f64) -> Scaled {
         let mut spec = self.spec.clone();
         let data = data(&spec);
@@ -135,7 +136,7 @@ impl<'a> Model<'a> {
         if let Mechanism::On(ticks) = &mut cluster.membership.handoff_ticks {
             ticks.every = wait(ticks.every).max(Span(1));
         }
-        // Episodes take the tokens of the model, so allocating their own would only cost time.
+        // Episodes reuse the model's tokens, so allocating their own would only cost time.
         cluster.placement.tokens = TokenChoice::Random;
         cluster.transfer.throttle = rate;
         cluster.transfer.batch = 1;
@@ -150,29 +151,29 @@ impl<'a> Model<'a> {
     }
 
     /// Simulates an episode, stopping early if `is_stopped` returns true.
-    pub fn episode(&self, scaled: &Scaled, draw: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
-        let Scripted { mut spec, slots: places, .. } = with_steps(&scaled.spec, &draw.failures, Span::MAX);
-        spec.duration = Some(draw.horizon);
+    pub fn episode(&self, scaled: &Scaled, schedule: &Draw, seed: u64, is_stopped: &dyn Fn() -> bool) -> Episode {
+        let Scripted { mut spec, slots, .. } = with_steps(&scaled.spec, &schedule.failures, Span::MAX);
+        spec.duration = Some(schedule.horizon);
         let mut config = run_config(&spec, seed, self.files).expect("the setting has made a run before").config;
         scale_network(&mut config.network, scaled.factor);
-        // Every episode has the same ring, and its own delays and phases.
+        // Every episode has the same ring, but its own delays and timer phases.
         config.ring.seed = self.spec.seed.0;
         config.ring.kind = self.config.ring.kind.clone();
         config.keys = self.config.keys.clone();
         config.texts = self.config.texts.clone();
         config.precomputed = Arc::clone(&scaled.precomputed);
-        let is_over = Cell::new(false);
+        let is_finished = Cell::new(false);
         let mut observer = EpisodeObserver {
-            account: Account::new(&self.ranges, draw),
+            account: Account::new(&self.ranges, schedule),
             serving: (0..self.ranges.owned.len()).collect(),
-            is_up: vec![true; places.len()],
-            slots: places,
-            is_over: &is_over,
+            is_up: vec![true; slots.len()],
+            slots,
+            is_over: &is_finished,
         };
         {
             let mut observers: [&mut dyn Observer; 1] = [&mut observer];
             let mut simulation = Simulation::new(&config, &mut observers);
-            while simulation.steps(SLICE) && !is_over.get() && !is_stopped() {}
+            while simulation.steps(SLICE) && !is_finished.get() && !is_stopped() {}
         }
         observer.account.finish()
     }
@@ -193,12 +194,13 @@ fn scale_network(network: &mut Network, factor: f64) {
     }
 }
 
-/// The bytes of one copy of all data.
+/// Returns the size of one copy of all data, in bytes.
 pub fn data(spec: &Spec) -> f64 {
     spec.cluster.data.or(spec.failures.as_ref().and_then(|failures| failures.data)).map_or(0.0, |size| size.0 as f64)
 }
 
-/// How fast one source refills a node, in bytes a second: at its throttle, or as fast as the receiver can take it.
+/// Returns the rate at which one source refills a node, in bytes per second: the lower of its throttle and the
+/// receiver's limit.
 pub fn throttle(spec: &Spec) -> Option<f64> {
     let failures = spec.failures.as_ref()?;
     let throttle =
@@ -242,23 +244,23 @@ fn idle(spec: &Spec, seed: u64) -> Spec {
     spec
 }
 
-/// A detector that sends nothing while no request fails.
+/// Returns a failure detector that sends no messages unless a request fails.
 pub fn quiet_detector() -> Detector {
     Detector::Local { failures: 1, retry_every: Span::from_secs(1) }
 }
 
 fn is_between_nodes(link: &Link) -> bool {
-    fn names_nodes(part: &Select) -> bool {
-        match part {
+    fn names_nodes(select: &Select) -> bool {
+        match select {
             Select::Client(_) | Select::Clients | Select::Replicas(_) => false,
-            Select::Some(_, of) => names_nodes(of),
+            Select::Some(_, inner) => names_nodes(inner),
             Select::Node(_) | Select::All | Select::Rack(_) | Select::Region(_) => true,
         }
     }
     link.between.iter().flatten().chain(&link.from).chain(&link.to).flat_map(|end| &end.0).all(names_nodes)
 }
 
-/// An observer that forwards a run's events to the episode's `Account`.
+/// An observer that forwards a run's events to the `EpisodeTracker`.
 struct EpisodeObserver<'a> {
     account: Account<'a>,
     /// For each node, its slot: the index of the initial member that it is or replaces.
@@ -293,7 +295,7 @@ impl Observer for EpisodeObserver<'_> {
             Observation::DataLost { node, crash: Some(DiskFate::Lost), .. } => {
                 self.account.on_disk_lost(now, self.slots[node.index()]);
             }
-            // A replacement serves from the moment at which the first node has it in its ring.
+            // A replacement starts serving as soon as any node has it in its ring.
             Observation::Placed { placement, .. } => {
                 for node in self.serving.len()..self.slots.len() {
                     let slot = self.slots[node];

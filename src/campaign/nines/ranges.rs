@@ -1,8 +1,9 @@
-//! The key ranges of a ring: who owns each, and the few keys that stand for its data.
+//! The key ranges of a ring, their owners, and the few keys that represent their data.
 //!
-//! A throttle sends a batch and then waits for as long as the batch takes, so a key arrives at the start of its time. A
-//! range is therefore a row of keys: one for each piece, with that piece's size, and an empty one at the end. The arrival
-//! of a key proves that the piece before it is complete, and the last one that the whole range is.
+//! A throttled sender sends a batch and then waits for as long as the batch takes, so a key arrives at the start of its
+//! time slot. A range is therefore a sequence of keys: one for each piece, with that piece's size, and an empty one at
+//! the end. The arrival of a key proves that the previous piece is complete, and the last key proves that the whole
+//! range is.
 
 use std::collections::BTreeMap;
 
@@ -20,35 +21,35 @@ const STEP_BYTES: usize = 512;
 /// The approximate overhead of a key in a batch, besides its value.
 const HEADER_BYTES: usize = 50;
 
-/// Nodes that own some ranges together.
+/// A set of nodes that jointly own some ranges.
 #[derive(Clone, Debug)]
 pub struct OwnerSet {
-    /// Indices of nodes, ascending.
+    /// Node indices in ascending order.
     pub owners: Vec<usize>,
-    /// The owners, each repeated as often as its answer counts: a node may have several vnodes of a range.
+    /// The owners, each repeated as often as its response counts, since a node may have several vnodes of a range.
     pub votes: Vec<usize>,
-    /// The share of all data that this set owns.
+    /// The fraction of all data that this set owns.
     pub share: f64,
 }
 
 /// A part of the ring with one preference list.
 #[derive(Clone, Debug)]
 pub struct KeyRange {
-    /// The index of the range's owners in `Ranges::sets`.
+    /// The index of the range's owners in `RangeTable::sets`.
     pub set: usize,
     /// The first node of its preference list.
     pub primary: usize,
-    /// The range's share of all data.
+    /// The fraction of all data in this range.
     pub share: f64,
     pub position: u128,
     pub keys: std::ops::Range<u32>,
 }
 
-/// A key that stands for a part of a range.
+/// A key that represents part of a range.
 #[derive(Clone, Copy, Debug)]
 pub struct Sample {
     pub range: usize,
-    /// The share of all data that is lost with it.
+    /// The fraction of all data that is lost with this key.
     pub share: f64,
     pub bytes: usize,
 }
@@ -59,7 +60,7 @@ pub struct Ranges {
     pub sets: Vec<OwnerSet>,
     /// Indexed by key.
     pub samples: Vec<Sample>,
-    /// By node: the ranges that it owns.
+    /// For each node, the ranges that it owns.
     pub owned: Vec<Vec<usize>>,
     /// Indices of the initial members.
     pub members: Vec<usize>,
@@ -68,7 +69,7 @@ pub struct Ranges {
 }
 
 impl Ranges {
-    /// The ranges of the initial ring. Without data each has one empty key.
+    /// Builds the ranges of the initial ring. Unless `has_data`, each range has a single empty key.
     pub fn new(layout: &Layout, has_data: bool) -> Ranges {
         let members = &layout.config().initial_members;
         let ring = layout.initial_ring(members);
@@ -76,12 +77,12 @@ impl Ranges {
         let mut all = Vec::new();
         let mut samples = Vec::new();
         let mut sets = Vec::new();
-        let mut numbers = Map::<Vec<usize>, usize>::default();
+        let mut set_indices = Map::<Vec<usize>, usize>::default();
         let mut owned = vec![Vec::new(); layout.config().nodes.len()];
         for segment in (0..layout.segments()).map(SegmentId) {
             let range = all.len();
             let share = layout.share_of(segment);
-            let first = samples.len() as u32;
+            let first_key = samples.len() as u32;
             if has_data {
                 let pieces = (share / largest_piece).ceil().max(1.0);
                 let share = share / pieces;
@@ -105,7 +106,7 @@ impl Ranges {
             for &owner in &owners {
                 owned[owner].push(range);
             }
-            let set = *numbers.entry(votes.clone()).or_insert(sets.len());
+            let set = *set_indices.entry(votes.clone()).or_insert(sets.len());
             if set == sets.len() {
                 sets.push(OwnerSet { owners, votes, share: 0.0 });
             }
@@ -115,35 +116,35 @@ impl Ranges {
                 primary,
                 share,
                 position: layout.middle_of(segment),
-                keys: first..samples.len() as u32,
+                keys: first_key..samples.len() as u32,
             });
         }
         let has_stand_ins = members.len() > sets[0].votes.len() || layout.config().has_vnodes();
         Ranges { all, sets, has_stand_ins, samples, owned, members: members.iter().map(|node| node.index()).collect() }
     }
 
-    /// The owners of the range with this index.
+    /// Returns the owners of the range with this index.
     pub fn owners(&self, range: usize) -> &[usize] {
         &self.sets[self.all[range].set].owners
     }
 
-    /// By node: the share of all data that it has a copy of.
+    /// Returns, for each node, the fraction of all data that it stores.
     pub fn shares(&self) -> Vec<f64> {
         self.owned.iter().map(|owned| owned.iter().map(|&range| self.all[range].share).sum()).collect()
     }
 
-    /// The number of copies of a key.
+    /// Returns the number of replicas per key.
     pub fn copies(&self) -> usize {
         self.sets[0].votes.len()
     }
 
-    /// The size of one copy of all keys, as a throttle counts it.
+    /// Returns the size of one copy of all keys, as a throttle counts it.
     pub fn bytes(&self) -> f64 {
         self.samples.iter().map(|sample| (sample.bytes + HEADER_BYTES) as f64).sum()
     }
 
-    /// The keys of a run, and the texts that are their values. The keys of a range share one position, so that the tokens
-    /// of spares do not part them and they travel in order.
+    /// Builds the keys of a run and their values. The keys of a range share one ring position, so that the tokens of
+    /// spare nodes do not separate them and they are transferred in order.
     pub fn keys(&self) -> (KnownKeys, Vec<String>) {
         let mut keys = KnownKeys::default();
         let mut by_size = BTreeMap::<usize, Vec<KeyId>>::new();
@@ -153,8 +154,8 @@ impl Ranges {
             by_size.entry(sample.bytes).or_default().push(key);
         }
         let mut texts = Vec::new();
-        for (bytes, of_this_size) in by_size {
-            keys.preload(of_this_size, FirstValue::Literal(Literal::Text(texts.len() as u32)));
+        for (bytes, key_ids) in by_size {
+            keys.preload(key_ids, FirstValue::Literal(Literal::Text(texts.len() as u32)));
             texts.push("x".repeat(bytes));
         }
         (keys, texts)

@@ -14,7 +14,7 @@ use crate::scenario::spec::{FailureDomain, Spec};
 /// The minimum length in nanoseconds of a time-scaled repair with its wait, unless the real repair is shorter. The
 /// protocol's timers add a few seconds.
 const SCALED_REPAIR: f64 = 300e9;
-/// The copying phase of a scaled repair lasts at least this number of nanoseconds, unless the real phase is shorter.
+/// The minimum length in nanoseconds of the copying phase of a time-scaled repair, unless the real phase is shorter.
 const SCALED_COPY: f64 = 60e9;
 /// The maximum number of pilots. Rings with many ranges get fewer, since their pilots cost more and their nodes differ
 /// less.
@@ -29,7 +29,7 @@ pub enum Until {
     Byte,
     /// The last range that the node shares with an average set of owners has been restored.
     Set,
-    /// The node answers requests.
+    /// The node serves requests.
     Serving,
     /// The node serves requests and has all its data.
     Whole,
@@ -41,7 +41,7 @@ pub struct Repairs {
     /// The copy times of each node; `None` if the node holds no data, or no disk is ever lost.
     copies: Vec<Option<CopyTimes>>,
     replaces: bool,
-    /// Whether nodes that lose their disks together are refilled one after the other.
+    /// Whether nodes that lose their disks together are refilled sequentially.
     is_serial: bool,
     /// The mean wait for earlier replacements.
     queue: f64,
@@ -52,11 +52,11 @@ pub struct Repairs {
     pub mean_copy: f64,
     /// The factor by which the receiver's limit lengthens `mean_copy`.
     pub slowdown: f64,
-    /// The real seconds that a second of a pilot stands for.
+    /// The number of real seconds per simulated second in a pilot.
     pub time_scale: f64,
 }
 
-/// Why copies are not restored.
+/// The reason why copies are not restored.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum NoRepair {
     ReplacementStalls,
@@ -98,12 +98,12 @@ impl KnownRepairs {
         replication.w = 1;
         replication.read_level = None;
         replication.write_level = None;
-        if let Some((_, known)) = self.0.iter().rfind(|(other, _)| *other == spec) {
-            return Ok(known.clone());
+        if let Some((_, cached)) = self.0.iter().rfind(|(other, _)| *other == spec) {
+            return Ok(cached.clone());
         }
-        let measured = Repairs::from_pilots(model, classes, runner)?;
-        self.0.push((spec, measured.clone()));
-        Ok(measured)
+        let result = Repairs::from_pilots(model, classes, runner)?;
+        self.0.push((spec, result.clone()));
+        Ok(result)
     }
 }
 
@@ -133,27 +133,28 @@ impl Repairs {
             };
             repairs.queue = queue;
         }
-        let held = domains(&model.name_table, first.failure_domain)
+        let holding_domains = domains(&model.name_table, first.failure_domain)
             .into_iter()
             .filter(|nodes| repairs.held(nodes).count() > 0);
-        repairs.mean_repair = Some(mean(held.map(|nodes| repairs.down_for(first, &nodes, Until::Whole))));
+        repairs.mean_repair = Some(mean(holding_domains.map(|nodes| repairs.down_for(first, &nodes, Until::Whole))));
         Ok(Ok(repairs))
     }
 
-    /// The mean time for which a failure of this class keeps a node of `domain` down.
-    pub fn down_for(&self, class: &FailureClass, domain: &[usize], until: Until) -> f64 {
+    /// Returns the mean time for which a failure of this class keeps a node of `domain` down.
+    pub fn down_for(&self, class: &FailureClass, domain: &[usize], milestone: Until) -> f64 {
         let wait = class.down_for.mean();
         let holders = self.held(domain).count();
-        if !class.loses_disks || holders == 0 || until == Until::Serving && !self.replaces {
+        if !class.loses_disks || holders == 0 || milestone == Until::Serving && !self.replaces {
             return wait;
         }
         // On average a node waits for half of those that have failed with it.
         wait + self.queue
             + self.backlog(class, domain) / 2.0
-            + mean(self.held(domain).map(|times| times[until as usize]))
+            + mean(self.held(domain).map(|times| times[milestone as usize]))
     }
 
-    /// The time to refill the nodes that fail together with one of this domain, if they are refilled one after the other.
+    /// Returns the time to refill the other nodes that fail together with a node of `domain`, if refills are
+    /// sequential.
     pub fn backlog(&self, class: &FailureClass, domain: &[usize]) -> f64 {
         let holders = self.held(domain).count();
         if !class.loses_disks || !self.is_serial || holders == 0 {
@@ -162,29 +163,29 @@ impl Repairs {
         chance(class) * (holders - 1) as f64 * mean(self.held(domain).map(|times| times[Until::Whole as usize]))
     }
 
-    /// How much longer a single disk stays down if it fails while a node hit by `class` is queued for replacement. The
-    /// disk is replaced after that node, whose wait is uniformly distributed up to the backlog.
-    pub fn wait_behind(&self, class: &FailureClass, domains: &[Vec<usize>], until: Until) -> f64 {
+    /// Returns the additional downtime of a single disk that fails while a node hit by `class` is queued for
+    /// replacement. The disk is replaced after that node, whose wait is uniformly distributed up to the backlog.
+    pub fn wait_behind(&self, class: &FailureClass, domains: &[Vec<usize>], milestone: Until) -> f64 {
         let squares: f64 = domains.iter().map(|domain| self.backlog(class, domain)).map(|time| time * time).sum();
-        let down: f64 = domains.iter().map(|domain| self.down_for(class, domain, until)).sum();
-        if self.replaces && squares > 0.0 { squares / 6.0 / down } else { 0.0 }
+        let total_downtime: f64 = domains.iter().map(|domain| self.down_for(class, domain, milestone)).sum();
+        if self.replaces && squares > 0.0 { squares / 6.0 / total_downtime } else { 0.0 }
     }
 
     fn held<'a>(&'a self, nodes: &'a [usize]) -> impl Iterator<Item = CopyTimes> + 'a {
         nodes.iter().filter_map(|&node| self.copies[node])
     }
 
-    /// The mean wait of a replacement in a single-server queue (Pollaczek and Khinchine); `None` if the queue is
-    /// unstable.
+    /// Returns the mean wait of a replacement in a single-server queue (Pollaczek-Khinchine formula), or `None` if the
+    /// queue is unstable.
     fn queue(&self, model: &Model<'_>, classes: &[FailureClass]) -> Option<f64> {
         let mut load = 0.0;
         let mut squares = 0.0;
         for class in classes.iter().filter(|class| class.loses_disks) {
             for domain in domains(&model.name_table, class.failure_domain) {
-                let wholes = || self.held(&domain).map(|times| times[Until::Whole as usize]);
-                let hit = chance(class);
-                let work = hit * wholes().sum::<f64>();
-                let variance = hit * (1.0 - hit) * wholes().map(|whole| whole * whole).sum::<f64>();
+                let copy_times = || self.held(&domain).map(|times| times[Until::Whole as usize]);
+                let probability = chance(class);
+                let work = probability * copy_times().sum::<f64>();
+                let variance = probability * (1.0 - probability) * copy_times().map(|time| time * time).sum::<f64>();
                 load += class.rate * work;
                 squares += class.rate * (work * work + variance);
             }
@@ -200,21 +201,24 @@ impl Repairs {
         sort::by(&mut holders, |left, right| shares[*left].total_cmp(&shares[*right]));
         let count = (RANGES_OF_ALL_PILOTS / model.ranges.all.len()).clamp(PILOTS_MIN, PILOTS_MAX);
         let groups = count.min(holders.len());
-        let middles: Vec<usize> =
+        let median_nodes: Vec<usize> =
             (0..groups).map(|group| holders[(2 * group + 1) * holders.len() / groups / 2]).collect();
-        let nodes: Vec<usize> = middles.iter().copied().cycle().take(count).collect();
+        let nodes: Vec<usize> = median_nodes.iter().copied().cycle().take(count).collect();
 
-        // Many sources copy faster than the guess, which would leave the scaled copy too short against the timers.
+        // Many sources copy faster than the initial estimate, which would make the scaled copy too short relative to
+        // the timers.
         let factor_for = |copy: f64| {
             ((wait + copy) / SCALED_REPAIR).min(copy / SCALED_COPY).min(model.factor_max(copy)).round().max(1.0)
         };
         self.time_scale = factor_for(model.guessed_copy_time());
         while self.time_scale > 1.0 {
-            let Some(times) = pilots(model, &[middles[groups / 2]], self.time_scale, runner)? else { return Ok(false) };
-            let better = factor_for(times[0][Until::Whole as usize]);
-            let tried = self.time_scale;
-            self.time_scale = better.min(tried);
-            if better * 2.0 >= tried {
+            let Some(times) = pilots(model, &[median_nodes[groups / 2]], self.time_scale, runner)? else {
+                return Ok(false);
+            };
+            let refined = factor_for(times[0][Until::Whole as usize]);
+            let previous = self.time_scale;
+            self.time_scale = refined.min(previous);
+            if refined * 2.0 >= previous {
                 break;
             }
         }
@@ -222,10 +226,10 @@ impl Repairs {
 
         let limit = model.spec.failures.as_ref().and_then(|failures| failures.receiver_limit);
         for (rank, &node) in holders.iter().enumerate() {
-            let of_holder = || times.iter().skip(rank * groups / holders.len()).step_by(groups);
-            let means: CopyTimes = std::array::from_fn(|until| mean(of_holder().map(|times| times[until])));
-            let at_limit = limit.map_or(0.0, |limit| shares[node] * model::data(&model.spec) / limit * 1e9);
-            let slowdown = (at_limit / means[Until::Whole as usize]).max(1.0);
+            let group_times = || times.iter().skip(rank * groups / holders.len()).step_by(groups);
+            let means: CopyTimes = std::array::from_fn(|milestone| mean(group_times().map(|times| times[milestone])));
+            let time_at_limit = limit.map_or(0.0, |limit| shares[node] * model::data(&model.spec) / limit * 1e9);
+            let slowdown = (time_at_limit / means[Until::Whole as usize]).max(1.0);
             self.copies[node] = Some(means.map(|time| time * slowdown));
         }
         self.mean_copy = mean(self.held(&holders).map(|times| times[Until::Whole as usize]));
@@ -236,25 +240,25 @@ impl Repairs {
     }
 }
 
-/// Simulates the refill of each of these nodes, and returns the real times; `None` if a refill does not finish.
+/// Simulates the refill of each node and returns the times in real nanoseconds, or `None` if a refill does not finish.
 fn pilots(
     model: &Model<'_>,
     nodes: &[usize],
     factor: f64,
     runner: &dyn Runner,
 ) -> Result<Option<Vec<CopyTimes>>, Abort> {
-    // The protocol's own timers get ten minutes.
+    // Allow ten more minutes for the protocol's unscaled timers.
     let horizon = 2.0 * REPAIRS_MAX * model.guessed_copy_time() / factor + 600e9;
     let scaled = model.scaled(factor, 1.0);
     let horizon = Span(horizon.min(Span::MAX.0 as f64 / 2.0) as u64);
     let pilots = runner.run(0..nodes.len() as u64, &|number| {
-        let draw = Draw::single(Failure::of_disk(START, nodes[number as usize], Span(1)), horizon);
-        model.episode(&scaled, &draw, stream(model.spec.seed.0, 0, number).bits(), &|| runner.is_stopped())
+        let schedule = Draw::single(Failure::of_disk(START, nodes[number as usize], Span(1)), horizon);
+        model.episode(&scaled, &schedule, stream(model.spec.seed.0, 0, number).bits(), &|| runner.is_stopped())
     })?;
     Ok(pilots.iter().map(|pilot| pilot.length.map(|_| pilot.copy.map(|time| time.max(1.0) * factor))).collect())
 }
 
-/// The probability that a failure of this class hits a given node of its domain.
+/// Returns the probability that a failure of this class hits a given node of its domain.
 fn chance(class: &FailureClass) -> f64 {
-    if let FailureDomain::Burst(share) = class.failure_domain { share } else { 1.0 }
+    if let FailureDomain::Burst(probability) = class.failure_domain { probability } else { 1.0 }
 }

@@ -1,4 +1,4 @@
-//! The results of a setting, and which of them can be trusted.
+//! The estimated risks of a setting, with their biases and caveats.
 
 use super::check::Check;
 use super::sum::Estimate;
@@ -8,7 +8,7 @@ use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
 use crate::scenario::spec::Spec;
 
-/// A small probability or share, or a number of outages in a year.
+/// A small probability or fraction, or a number of outages per year.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Risk {
@@ -40,7 +40,7 @@ pub enum Bias {
 pub struct Cause {
     /// The failure's field below `failures`, such as `disk` or `rack.1`.
     pub name: String,
-    /// The share of the risk that would vanish without this kind of failure.
+    /// The fraction of the risk that would vanish without this kind of failure.
     pub share: f64,
 }
 
@@ -49,28 +49,28 @@ impl Risk {
         Risk { value, low: value, high: value, bias: None }
     }
 
-    /// The estimate as nines: 3 for 0.001.
+    /// Returns the estimate as a number of nines, such as 3 for 0.001.
     pub fn nines(&self) -> f64 {
         nines(self.value)
     }
 
-    /// The interval of the nines, the lower end first.
+    /// Returns the interval in nines, lower end first.
     pub fn nines_interval(&self) -> (f64, f64) {
         (nines(self.high), nines(self.low))
     }
 
-    /// Half of the interval, as a share of the estimate.
+    /// Returns the half-width of the interval, relative to the estimate.
     pub fn precision(&self) -> f64 {
         if self.high > self.low { (self.high - self.low) / 2.0 / self.value } else { 0.0 }
     }
 }
 
-fn nines(share: f64) -> f64 {
+fn nines(probability: f64) -> f64 {
     // The subtraction avoids a negative zero.
-    0.0 - math::log10(share)
+    0.0 - math::log10(probability)
 }
 
-/// Converts a sum over cut sets into a risk: a probability, a yearly count or a share of time, depending on `kind`.
+/// Converts a sum over cut sets into a risk: a probability, a yearly count or a fraction of time, depending on `kind`.
 pub(super) fn risk_of(kind: RiskKind, sum: f64) -> f64 {
     match kind {
         _ if kind.is_loss() => -math::exp_m1(-sum),
@@ -79,7 +79,7 @@ pub(super) fn risk_of(kind: RiskKind, sum: f64) -> f64 {
     }
 }
 
-/// What is known of a risk.
+/// The outcome of estimating one risk.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub enum Finding {
     /// The risk cannot occur: no disk fails, or writes need no owner.
@@ -96,40 +96,40 @@ pub enum Finding {
 pub struct SettingRisks {
     /// The number of the setting.
     pub setting: u32,
-    /// Each axis with its value here.
+    /// The name of each sweep axis, with its value in this setting.
     pub values: Vec<(String, String)>,
-    /// The finding for each risk. This and the next three fields are indexed by [`RiskKind`].
+    /// The outcome for each risk. This and the next three fields are indexed by [`RiskKind`].
     pub findings: [Finding; RiskKind::ALL.len()],
     /// The main cause of each risk, if there are several kinds of failure.
     pub causes: [Option<Cause>; RiskKind::ALL.len()],
-    /// Why a finding may be too low.
+    /// The reason why each estimate may be too low, if any.
     pub too_low: [Option<&'static str>; RiskKind::ALL.len()],
-    /// Whether a finding is only a lower bound that may be too low by any factor, so that it cannot meet a bound.
+    /// Whether each estimate may be too low by any factor, in which case it cannot satisfy a bound.
     pub is_only_lower_bound: [bool; RiskKind::ALL.len()],
-    /// Losses in a year.
+    /// The expected number of losses per year.
     pub losses_per_year: Option<f64>,
-    /// The mean share of the data that a loss takes.
+    /// The mean fraction of the data destroyed by one loss.
     pub loss_size: Option<f64>,
-    /// The bytes of one copy of all data; 0 if the scenario does not say.
+    /// The size of one copy of all data in bytes; 0 if the scenario does not specify it.
     pub data: f64,
     /// The mean time from the failure of a disk until all copies are restored.
     pub repair_time: Option<Span>,
-    /// If all failures are of single nodes: the risks of any loss, of reads and of writes after adding typical
-    /// correlated failures.
+    /// The risks of any loss, of reads and of writes after adding typical correlated failures. Set only if all failures
+    /// are of single nodes.
     pub independence: [Option<f64>; 3],
     pub check: Option<Check>,
-    /// The real seconds that a simulated second stands for.
+    /// The number of real seconds per simulated second.
     pub time_scale: f64,
-    /// Why findings are inconclusive.
+    /// The reasons why estimates are inconclusive.
     pub doubts: Vec<String>,
     /// Further caveats about the estimates.
     pub notes: Vec<String>,
-    /// The likeliest loss as a scenario.
+    /// A scenario that demonstrates the most likely loss.
     pub story: Option<Spec>,
 }
 
 impl SettingRisks {
-    /// Inconclusive if some estimate cannot be trusted.
+    /// Returns `Inconclusive` if any estimate cannot be trusted, and `Passed` otherwise.
     pub fn status(&self) -> Status {
         if self.doubts.is_empty() { Status::Passed } else { Status::Inconclusive }
     }
@@ -138,7 +138,7 @@ impl SettingRisks {
         rows.iter().map(SettingRisks::status).fold(Status::Passed, Status::max)
     }
 
-    /// The estimate of a risk, if there is one that can be trusted.
+    /// Returns the estimate of a risk, if there is a trustworthy one.
     pub fn risk(&self, kind: RiskKind) -> Option<Risk> {
         match self.findings[kind as usize] {
             Finding::Known(risk) => Some(risk),
@@ -146,24 +146,33 @@ impl SettingRisks {
         }
     }
 
-    /// Why findings may be too low, each reason once.
+    /// Returns the distinct reasons why estimates may be too low.
     pub fn biases(&self) -> Vec<String> {
-        let all = self.too_low.iter().enumerate().filter(|(at, why)| !self.too_low[..*at].contains(why));
-        all.filter_map(|(_, why)| why.map(String::from)).collect()
+        let distinct =
+            self.too_low.iter().enumerate().filter(|(index, reason)| !self.too_low[..*index].contains(reason));
+        distinct.filter_map(|(_, reason)| reason.map(String::from)).collect()
     }
 
-    /// All caveats, for a report that shows only this setting.
+    /// Returns all caveats, for a report that shows only this setting.
     pub fn all_notes(&self) -> Vec<String> {
         [self.biases(), self.notes.clone(), Vec::from_iter(independence(std::slice::from_ref(self)))].concat()
     }
 
     pub(super) fn add(&mut self, estimate: Estimate) {
-        let Estimate { kind, sum, cause, has_several_causes, is_upper_bound, too_low, is_only_lower_bound, doubt } =
-            estimate;
-        if let Some(doubt) = doubt {
+        let Estimate {
+            kind,
+            sum,
+            cause,
+            has_several_causes,
+            is_upper_bound,
+            too_low: underestimate_reason,
+            is_only_lower_bound,
+            doubt: inconclusive_reason,
+        } = estimate;
+        if let Some(inconclusive_reason) = inconclusive_reason {
             self.findings[kind as usize] = Finding::Inconclusive;
             if self.doubts.is_empty() {
-                self.doubts.push(doubt.into());
+                self.doubts.push(inconclusive_reason.into());
             }
             if kind == RiskKind::AnyLoss {
                 self.losses_per_year = None;
@@ -171,15 +180,15 @@ impl SettingRisks {
             }
             return;
         }
-        let bias = too_low.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
+        let bias = underestimate_reason.map(|_| Bias::MayBeLow).or(is_upper_bound.then_some(Bias::UpperBound));
         self.findings[kind as usize] = Finding::Known(Risk { bias, ..Risk::exactly(risk_of(kind, sum)) });
         self.causes[kind as usize] = has_several_causes.then_some(cause);
-        self.too_low[kind as usize] = too_low;
+        self.too_low[kind as usize] = underestimate_reason;
         self.is_only_lower_bound[kind as usize] = is_only_lower_bound;
     }
 }
 
-/// A sentence that says how many nines these settings would lose if they had typical correlated failures.
+/// Returns a note on how many nines these settings would lose to typical correlated failures.
 pub fn independence(rows: &[SettingRisks]) -> Option<String> {
     let burst = nines_lost(rows, &[(0, RiskKind::AnyLoss)])
         .map(|cost| format!("a yearly burst that destroys 1% of the disks would cost {cost} nines of durability"));
@@ -192,42 +201,44 @@ pub fn independence(rows: &[SettingRisks]) -> Option<String> {
     Some(format!("failures are taken as independent: {}", costs.join(", and ")))
 }
 
-/// The distinct `texts` of all rows, each prefixed with the numbers of its settings unless all settings have it.
+/// Returns the distinct `texts` of all rows, each prefixed with the numbers of its settings unless all settings have
+/// it.
 pub fn distinct_messages(rows: &[SettingRisks], texts: impl Fn(&SettingRisks) -> Vec<String>) -> Vec<String> {
-    let mut found: Vec<(String, Vec<String>)> = Vec::new();
+    let mut messages: Vec<(String, Vec<String>)> = Vec::new();
     for row in rows {
         for text in texts(row) {
-            match found.iter_mut().find(|(known, _)| *known == text) {
+            match messages.iter_mut().find(|(existing, _)| *existing == text) {
                 Some((_, settings)) => settings.push(format!("#{}", row.setting)),
-                None => found.push((text, vec![format!("#{}", row.setting)])),
+                None => messages.push((text, vec![format!("#{}", row.setting)])),
             }
         }
     }
     let line = |(text, settings): (String, Vec<String>)| {
         if settings.len() == rows.len() { text } else { format!("{}: {text}", settings.join(", ")) }
     };
-    found.into_iter().map(line).collect()
+    messages.into_iter().map(line).collect()
 }
 
 pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
 
-/// The safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
+/// Returns the safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
 /// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
 pub fn margin(kind: RiskKind) -> f64 {
     if kind.is_loss() { 3.0 } else { 10.0 }
 }
 
-/// The range over the rows of the most nines that one of the risks would lose. Each has its index in `independence`.
+/// Formats the range, over all rows, of the most nines that any of `risks` would lose. Each risk comes with its index
+/// in `SettingRisks::correlated_risks`.
 fn nines_lost(rows: &[SettingRisks], risks: &[(usize, RiskKind)]) -> Option<String> {
     let mut costs = Vec::new();
     for row in rows {
         let lost =
             risks.iter().filter_map(|&(index, kind)| Some(row.risk(kind)?.nines() - nines(row.independence[index]?)));
-        if let Some(most) = lost.filter(|lost| lost.is_finite()).reduce(f64::max) {
-            costs.push(most.max(0.0));
+        if let Some(max) = lost.filter(|lost| lost.is_finite()).reduce(f64::max) {
+            costs.push(max.max(0.0));
         }
     }
-    let least = format!("{:.1}", costs.iter().copied().reduce(f64::min)?);
-    let most = format!("{:.1}", costs.iter().copied().reduce(f64::max)?);
-    Some(if least == most { least } else { format!("{least} to {most}") })
+    let min = format!("{:.1}", costs.iter().copied().reduce(f64::min)?);
+    let max = format!("{:.1}", costs.iter().copied().reduce(f64::max)?);
+    Some(if min == max { min } else { format!("{min} to {max}") })
 }

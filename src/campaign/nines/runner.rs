@@ -1,4 +1,4 @@
-//! How many episodes are simulated, who runs them, and from which random streams.
+//! Options, executor trait and random streams for simulating episodes.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use crate::kernel::rng::{Purpose, Stream};
 /// The first random stream ID for episodes, above those that `chaos` and the failures of ordinary runs use.
 const STREAMS: u64 = 1 << 60;
 
-/// The most episodes for one setting.
+/// The maximum number of episodes per setting.
 pub const BUDGET_MAX: u64 = 1 << 32;
 
 /// Options for checking the analytic estimate with simulated episodes.
@@ -17,11 +17,11 @@ pub const BUDGET_MAX: u64 = 1 << 32;
 pub struct Goal {
     /// Whether to simulate episodes at all.
     pub has_check: bool,
-    /// Half of the 95 % interval, as a share of the value.
+    /// The target half-width of the 95 % interval, relative to the value.
     pub precision: f64,
-    /// The most episodes for a setting.
+    /// The maximum number of episodes per setting.
     pub budget: u64,
-    /// The seed from which the ring and the episodes are drawn.
+    /// The seed for the ring and the episodes.
     pub seed: u64,
 }
 
@@ -30,14 +30,14 @@ pub trait Runner: Sync {
     /// Calls `episode` for each of `numbers`, and returns the results in order.
     ///
     /// # Errors
-    /// The work was aborted.
+    /// Fails if the work is aborted.
     fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort>;
 
-    /// Whether the work was aborted, so that episodes in progress should stop.
+    /// Returns whether the work was aborted, in which case episodes in progress should stop.
     fn is_stopped(&self) -> bool;
 }
 
-/// The random stream of an episode. Series 0 is for the pilots, which measure repair times.
+/// Returns the random stream of an episode. Series 0 is for the pilots, which measure repair times.
 pub(super) fn stream(seed: u64, series: u64, episode: u64) -> Stream {
     Stream::new(seed, Purpose::Chaos, STREAMS | series << 40 | episode)
 }

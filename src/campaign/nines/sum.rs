@@ -12,7 +12,7 @@ use crate::measure::models::cut_sets::{FailureBurst, FailureModel, MinimalCutSet
 use crate::scenario::build::failures::{FailureClass, YEAR, domains};
 use crate::scenario::spec::FailureDomain;
 
-/// A failure class is significant if at least this share of a risk would vanish without it.
+/// A failure class is significant if at least this fraction of a risk would vanish without it.
 pub const MATTERS: f64 = 0.1;
 /// If this many neighbours of a failed node are down on average, the sum counts a tenth of the events twice.
 pub const CROWDED: f64 = 0.2;
@@ -30,11 +30,11 @@ const LONG_QUEUE: &str = "nodes that lose their disks together are replaced one 
                           that queue, so losses and outages may be three times as frequent";
 pub const OWN_N: &str =
     "clients with a smaller `n` of their own use only some owners of a key, so their risks may be far higher";
-/// The factor by which a frozen class is made rarer and longer. Its failures then take the same share of time, but
-/// hardly ever begin.
+/// The factor by which a frozen class is made rarer and longer. Its failures then cover the same fraction of time, but
+/// almost never start.
 const FREEZE_FACTOR: f64 = 1e12;
 
-/// The failures that can cause a risk, and the cuts that they form.
+/// The failure classes that can cause a risk, and the cut sets that they form.
 pub struct Exposure {
     /// Each failure class with the nodes of each of its domains.
     classes: Vec<(FailureClass, Vec<Vec<usize>>)>,
@@ -46,10 +46,10 @@ pub struct Exposure {
 #[derive(Clone, Debug)]
 pub struct Estimate {
     pub kind: RiskKind,
-    /// The sum over cut sets: an amount per year, or a share of time.
+    /// The sum over cut sets: an amount per year, or a fraction of time.
     pub sum: f64,
     pub cause: Cause,
-    /// Whether more than one class can cause it.
+    /// Whether more than one failure class can cause the risk.
     pub has_several_causes: bool,
     /// Whether the sum counts many events more than once.
     pub is_upper_bound: bool,
@@ -66,20 +66,21 @@ pub struct Estimate {
 struct Variation<'a> {
     /// The names of failure classes to leave out.
     without: [Option<&'a str>; 2],
-    /// The index of a class whose failures are in progress for their share of the time, but never complete a cut set.
+    /// The index of a class whose failures are in progress for their usual fraction of time, but never complete a cut
+    /// set.
     frozen_class: Option<usize>,
-    /// The time that is added to the repair of a single disk.
+    /// Additional repair time for a single disk.
     longer_by: f64,
-    /// The share by which all failures last longer.
+    /// The relative increase in the duration of all failures.
     longer_by_share: f64,
 }
 
 impl Exposure {
-    /// `None` if there are too many cuts.
+    /// Finds the cut sets for one quorum requirement. Returns `None` if there are too many.
     pub fn new(model: &Model<'_>, classes: &[FailureClass], kind: RiskKind, case: &QuorumCase) -> Option<Exposure> {
-        let counted = classes.iter().filter(|class| class.loses_disks || !kind.is_loss());
+        let relevant = classes.iter().filter(|class| class.loses_disks || !kind.is_loss());
         let classes: Vec<_> =
-            counted.map(|class| (class.clone(), domains(&model.name_table, class.failure_domain))).collect();
+            relevant.map(|class| (class.clone(), domains(&model.name_table, class.failure_domain))).collect();
         let nodes = model.ranges.owned.len();
         // For each node, its region and its rack, if these can fail as a whole.
         let mut parts = vec![[None; 2]; nodes];
@@ -95,35 +96,44 @@ impl Exposure {
                 }
             }
         }
-        let sites: Vec<NodeLocation> =
-            model.quorums.regions.iter().zip(parts).map(|(at, of)| NodeLocation::new(*at, of)).collect();
+        let sites: Vec<NodeLocation> = model
+            .quorums
+            .regions
+            .iter()
+            .zip(parts)
+            .map(|(region, node_parts)| NodeLocation::new(*region, node_parts))
+            .collect();
         let sets: Vec<(&[usize], f64)> = model.ranges.sets.iter().map(|set| (&set.votes[..], set.share)).collect();
         Some(Exposure { cuts: MinimalCutSets::find(&sets, &sites, &case.levels)?, classes, nodes })
     }
 
-    /// Computes a risk, per year or as a share of time. `without` names a failure class to ignore.
-    pub fn sum(&self, repairs: &Repairs, kind: RiskKind, without: Option<&str>) -> f64 {
-        let plain = Variation { without: [without, None], ..Variation::default() };
-        self.varied(repairs, kind, plain) + self.queued(repairs, kind, without)
+    /// Computes a risk, per year or as a fraction of time. `excluded` names a failure class to ignore.
+    pub fn sum(&self, repairs: &Repairs, kind: RiskKind, excluded: Option<&str>) -> f64 {
+        let baseline = Variation { without: [excluded, None], ..Variation::default() };
+        self.varied(repairs, kind, baseline) + self.queued(repairs, kind, excluded)
     }
 
-    /// The additional risk from single disks that wait behind the replacements of a failed rack, region or burst.
-    fn queued(&self, repairs: &Repairs, kind: RiskKind, without: Option<&str>) -> f64 {
-        let exists = |class: &FailureClass| Some(class.name.as_str()) != without;
-        if !self.classes.iter().any(|(class, _)| is_single_disk(class) && exists(class)) {
+    /// Returns the additional risk from single disks that queue behind the replacements of a failed rack, region or
+    /// burst.
+    fn queued(&self, repairs: &Repairs, kind: RiskKind, excluded: Option<&str>) -> f64 {
+        let is_included = |class: &FailureClass| Some(class.name.as_str()) != excluded;
+        if !self.classes.iter().any(|(class, _)| is_single_disk(class) && is_included(class)) {
             return 0.0;
         }
 
         let mut total = 0.0;
         for (index, (class, domains)) in self.classes.iter().enumerate() {
             let wait = repairs.wait_behind(class, domains, until(kind));
-            if wait > 0.0 && exists(class) {
+            if wait > 0.0 && is_included(class) {
                 // Count only the increase for cut sets that involve this class.
-                let [with_class, without_class] = [None, Some(class.name.as_str())].map(|absent| {
-                    let usual =
-                        Variation { without: [without, absent], frozen_class: Some(index), ..Variation::default() };
-                    self.varied(repairs, kind, Variation { longer_by: wait, ..usual })
-                        - self.varied(repairs, kind, usual)
+                let [with_class, without_class] = [None, Some(class.name.as_str())].map(|also_excluded| {
+                    let baseline = Variation {
+                        without: [excluded, also_excluded],
+                        frozen_class: Some(index),
+                        ..Variation::default()
+                    };
+                    self.varied(repairs, kind, Variation { longer_by: wait, ..baseline })
+                        - self.varied(repairs, kind, baseline)
                 });
                 total += (with_class - without_class).max(0.0);
             }
@@ -134,17 +144,17 @@ impl Exposure {
     fn varied(&self, repairs: &Repairs, kind: RiskKind, variation: Variation<'_>) -> f64 {
         let mut parts = vec![FailureModel::default(); 3 * self.nodes];
         let mut bursts = Vec::new();
-        for (at, (class, domains)) in self.classes.iter().enumerate() {
+        for (index, (class, domains)) in self.classes.iter().enumerate() {
             if variation.without.contains(&Some(&class.name)) {
                 continue;
             }
-            let slower = if variation.frozen_class == Some(at) { FREEZE_FACTOR } else { 1.0 };
-            let longer_by = if is_single_disk(class) { variation.longer_by } else { 0.0 };
+            let freeze_factor = if variation.frozen_class == Some(index) { FREEZE_FACTOR } else { 1.0 };
+            let extra_time = if is_single_disk(class) { variation.longer_by } else { 0.0 };
             for domain in domains {
                 let down_for =
-                    repairs.down_for(class, domain, until(kind)) * (1.0 + variation.longer_by_share) + longer_by;
-                let rate = class.rate / slower;
-                let down_for = down_for * slower;
+                    repairs.down_for(class, domain, until(kind)) * (1.0 + variation.longer_by_share) + extra_time;
+                let rate = class.rate / freeze_factor;
+                let down_for = down_for * freeze_factor;
                 match class.failure_domain {
                     FailureDomain::Burst(chance) => bursts.push(FailureBurst::new(rate, chance, down_for)),
                     _ => parts[part(class, domain, self.nodes)].add_failure_mode(rate, down_for),
@@ -161,72 +171,82 @@ impl Exposure {
 
     pub fn estimate(&self, model: &Model<'_>, repairs: &Repairs, kind: RiskKind, case: &QuorumCase) -> Estimate {
         let sum = self.sum(repairs, kind, None);
-        let part_of = |name: &str| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(name)) / sum } else { 0.0 };
-        let parts: Vec<f64> = self.classes.iter().map(|(class, _)| part_of(&class.name)).collect();
+        let contribution = |name: &str| if sum > 0.0 { 1.0 - self.sum(repairs, kind, Some(name)) / sum } else { 0.0 };
+        let contributions: Vec<f64> = self.classes.iter().map(|(class, _)| contribution(&class.name)).collect();
         let counts_events = kind.is_count() || matches!(kind, RiskKind::AnyLoss | RiskKind::LostWrite);
-        let main = (0..parts.len()).fold(0, |main, at| if parts[at] > parts[main] { at } else { main });
-        let with_part = |least: f64| {
-            self.classes.iter().zip(&parts).filter(move |(_, part)| **part >= least).map(|((class, _), _)| class)
+        let main = (0..contributions.len())
+            .fold(0, |main, index| if contributions[index] > contributions[main] { index } else { main });
+        let classes_contributing = |threshold: f64| {
+            self.classes
+                .iter()
+                .zip(&contributions)
+                .filter(move |(_, fraction)| **fraction >= threshold)
+                .map(|((class, _), _)| class)
         };
-        let down = self.load(repairs, kind, false);
-        let bursts = self.load(repairs, kind, true);
+        let down_load = self.load(repairs, kind, false);
+        let burst_load = self.load(repairs, kind, true);
         let copies = model.ranges.copies();
         let neighbours = neighbours(model);
-        let crowd = |class: &FailureClass| match class.failure_domain {
-            _ if !counts_events => down * copies as f64,
-            FailureDomain::Node => down * neighbours,
-            FailureDomain::Burst(chance) => (down + chance) * neighbours,
-            FailureDomain::Rack | FailureDomain::Region => down * model.ranges.members.len() as f64,
+        let overlap = |class: &FailureClass| match class.failure_domain {
+            _ if !counts_events => down_load * copies as f64,
+            FailureDomain::Node => down_load * neighbours,
+            FailureDomain::Burst(chance) => (down_load + chance) * neighbours,
+            FailureDomain::Rack | FailureDomain::Region => down_load * model.ranges.members.len() as f64,
         };
-        let has_bursts = with_part(MATTERS).any(|class| matches!(class.failure_domain, FailureDomain::Burst(_)));
+        let has_bursts =
+            classes_contributing(MATTERS).any(|class| matches!(class.failure_domain, FailureDomain::Burst(_)));
         let stalls = model.replaces() && !kind.is_loss() && !kind.is_count() && case.needs_one_of_all();
-        let is_queued = counts_events && self.do_queues_matter(repairs, kind, &parts);
+        let is_queued = counts_events && self.do_queues_matter(repairs, kind, &contributions);
 
         let too_low = [
             (case.skips_owners, OWN_N),
-            (has_bursts && bursts > BURSTS_FEW, OVERLAPPING_BURSTS),
+            (has_bursts && burst_load > BURSTS_FEW, OVERLAPPING_BURSTS),
             (is_queued, LONG_QUEUE),
-            (copies > 1 && kind.is_loss() && with_part(MATTERS).any(|class| is_slow(class, repairs)), SLOW_REPAIR),
-            (copies > 1 && stalls && with_part(0.5).any(|class| class.loses_disks), STALLED_REPLACEMENT),
+            (
+                copies > 1 && kind.is_loss() && classes_contributing(MATTERS).any(|class| is_slow(class, repairs)),
+                SLOW_REPAIR,
+            ),
+            (copies > 1 && stalls && classes_contributing(0.5).any(|class| class.loses_disks), STALLED_REPLACEMENT),
         ];
         Estimate {
             kind,
             sum,
-            cause: Cause { name: self.classes[main].0.name.clone(), share: parts[main] },
+            cause: Cause { name: self.classes[main].0.name.clone(), share: contributions[main] },
             has_several_causes: self.classes.len() > 1,
-            is_upper_bound: with_part(MATTERS).any(|class| crowd(class) > CROWDED),
-            too_low: too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why),
+            is_upper_bound: classes_contributing(MATTERS).any(|class| overlap(class) > CROWDED),
+            too_low: too_low.iter().find(|(applies, _)| *applies).map(|(_, reason)| *reason),
             is_only_lower_bound: case.skips_owners,
-            doubt: (has_bursts && bursts > 1.0).then_some("bursts come faster than they end"),
+            doubt: (has_bursts && burst_load > 1.0).then_some("bursts come faster than they end"),
         }
     }
 
-    /// Whether replacements that wait for each other raise the risk.
-    /// A cut set with several nodes of a rack, replaced one by one, lasts until the last of them is back.
-    fn do_queues_matter(&self, repairs: &Repairs, kind: RiskKind, parts: &[f64]) -> bool {
-        let mut weighty = self.classes.iter().zip(parts).filter(|(_, part)| **part >= MATTERS);
-        let has_queue = weighty.any(|((class, domains), _)| {
+    /// Returns whether queueing between replacements raises the risk. If several nodes of a rack are replaced one by
+    /// one, a cut set that contains them lasts until the last one is back.
+    fn do_queues_matter(&self, repairs: &Repairs, kind: RiskKind, contributions: &[f64]) -> bool {
+        let mut significant = self.classes.iter().zip(contributions).filter(|(_, fraction)| **fraction >= MATTERS);
+        let has_queue = significant.any(|((class, domains), _)| {
             domains.iter().any(|domain| repairs.backlog(class, domain) > repairs.down_for(class, domain, until(kind)))
         });
         if !has_queue {
             return false;
         }
         // If a single failure takes out a whole cut set, the repair time makes no difference.
-        let plain = self.varied(repairs, kind, Variation::default());
+        let baseline = self.varied(repairs, kind, Variation::default());
         let longer = self.varied(repairs, kind, Variation { longer_by_share: 1.0, ..Variation::default() });
-        longer > (1.0 + MATTERS) * plain
+        longer > (1.0 + MATTERS) * baseline
     }
 
-    /// The mean number of failures in progress in one domain, summed over the bursts, or over the other classes.
+    /// Returns the mean number of failures in progress per domain, summed over the burst classes or over all other
+    /// classes.
     fn load(&self, repairs: &Repairs, kind: RiskKind, is_burst: bool) -> f64 {
         let classes = self
             .classes
             .iter()
             .filter(|(class, _)| matches!(class.failure_domain, FailureDomain::Burst(_)) == is_burst);
-        let of_class = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| {
+        let class_load = |(class, domains): &(FailureClass, Vec<Vec<usize>>)| {
             class.rate * mean(domains.iter().map(|domain| repairs.down_for(class, domain, until(kind))))
         };
-        classes.map(of_class).sum::<f64>()
+        classes.map(class_load).sum::<f64>()
     }
 }
 
@@ -234,7 +254,8 @@ fn is_single_disk(class: &FailureClass) -> bool {
     class.loses_disks && class.failure_domain == FailureDomain::Node
 }
 
-/// The index of the part that a class takes down in `domain`. Nodes are numbered first, then racks, then regions.
+/// Returns the index of the part that `class` takes down in `domain`. Nodes are numbered first, then racks, then
+/// regions.
 fn part(class: &FailureClass, domain: &[usize], nodes: usize) -> usize {
     match class.failure_domain {
         FailureDomain::Node | FailureDomain::Burst(_) => domain[0],
@@ -251,7 +272,7 @@ fn until(kind: RiskKind) -> Until {
     }
 }
 
-/// The mean number of nodes that share a range with a node.
+/// Returns the mean number of nodes that share a range with a given node.
 pub fn neighbours(model: &Model<'_>) -> f64 {
     let holders: Vec<&Vec<usize>> = model.ranges.owned.iter().filter(|owned| !owned.is_empty()).collect();
     let count = |owned: &&Vec<usize>| {
@@ -261,7 +282,7 @@ pub fn neighbours(model: &Model<'_>) -> f64 {
     mean(holders.iter().step_by(holders.len().div_ceil(SAMPLED_NODES)).map(count))
 }
 
-/// Whether copying takes most of a node's repair.
+/// Returns whether copying takes most of a node's repair time.
 fn is_slow(class: &FailureClass, repairs: &Repairs) -> bool {
     class.failure_domain == FailureDomain::Node
         && repairs.mean_repair.is_some_and(|repair| repair > 2.0 * class.down_for.mean())

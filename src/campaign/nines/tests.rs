@@ -1,4 +1,4 @@
-//! The episodes' estimator on a synthetic model, in which a node has its data as soon as it is back.
+//! Tests the episode estimator on a synthetic model, in which a node has its data as soon as it restarts.
 
 use super::episode::Account;
 use super::forcing::{Draw, Forcing};
@@ -10,7 +10,7 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
 use crate::ring::{self, Assignment, Boundary, HashKind, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 
-/// Each node has one range.
+/// Builds a ring with one range per node.
 fn ring(copies: u32, nodes: u32) -> Ranges {
     let config = ring::Config {
         nodes: vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; nodes as usize],
@@ -26,48 +26,48 @@ fn ring(copies: u32, nodes: u32) -> Ranges {
     Ranges::new(&Layout::new(config), false)
 }
 
-fn without_copying(ranges: &Ranges, draw: &Draw) -> Episode {
-    let turns = draw
+fn without_copying(ranges: &Ranges, schedule: &Draw) -> Episode {
+    let events = schedule
         .failures
         .iter()
         .flat_map(|failure| [(failure.at, false, failure.node), (failure.until(), true, failure.node)]);
-    let mut turns: Vec<(Span, bool, usize)> = turns.filter(|(at, ..)| *at < draw.horizon).collect();
-    sort::ascending(&mut turns);
-    let mut account = Account::new(ranges, draw);
-    for (now, is_back, node) in turns {
-        account.set_serving(now, node, is_back);
-        if is_back {
+    let mut events: Vec<(Span, bool, usize)> = events.filter(|(time, ..)| *time < schedule.horizon).collect();
+    sort::ascending(&mut events);
+    let mut tracker = Account::new(ranges, schedule);
+    for (now, is_up, node) in events {
+        tracker.set_serving(now, node, is_up);
+        if is_up {
             let keys = ranges.owned[node].iter().flat_map(|&range| ranges.all[range].keys.clone());
             for key in keys {
-                account.on_copy(now, node, key);
+                tracker.on_copy(now, node, key);
             }
         } else {
-            account.on_disk_lost(now, node);
+            tracker.on_disk_lost(now, node);
         }
     }
-    account.finish()
+    tracker.finish()
 }
 
 fn series(precision: f64, budget: u64, rate: f64, mut episode: impl FnMut(u64) -> Episode) -> Series {
-    let mut series = Series::new(rate);
-    let Ok(()) =
-        series.run(precision, budget, |numbers| Ok::<_, std::convert::Infallible>(numbers.map(&mut episode).collect()));
-    series
+    let mut estimator = Series::new(rate);
+    let Ok(()) = estimator
+        .run(precision, budget, |numbers| Ok::<_, std::convert::Infallible>(numbers.map(&mut episode).collect()));
+    estimator
 }
 
-/// Nine disks fail once a year and are back after an hour. With u = 1/8,760 and N = 2, a year has 9 × 2u losses, which take
-/// a share of 2u.
+/// Nine disks each fail once a year and are back after an hour. With u = 1/8,760 and N = 2, a year has 9 × 2u losses,
+/// which destroy a fraction 2u of the data.
 #[test]
 fn intervals_cover_the_exact_values_about_as_often_as_their_level_says() {
     let ranges = ring(2, 9);
-    let forcing = Forcing { ranges: &ranges, rate: 1.0 / YEAR.0 as f64, wait: Span::from_secs(3_600), copy_time: 0.0 };
+    let sampler = Forcing { ranges: &ranges, rate: 1.0 / YEAR.0 as f64, wait: Span::from_secs(3_600), copy_time: 0.0 };
     let trial = |seed: u64| {
         let mut stream = stream(seed, 1, 0);
-        series(0.2, 1 << 20, forcing.total_rate(), |_| without_copying(&ranges, &forcing.draw(&mut stream)))
+        series(0.2, 1 << 20, sampler.total_rate(), |_| without_copying(&ranges, &sampler.draw(&mut stream)))
     };
     let trials: Vec<Series> = (0..150).map(trial).collect();
     for (harm, exact) in [18.0 / 8_760.0, 2.0 / 8_760.0].into_iter().enumerate() {
-        let rates = trials.iter().map(|series| series.rate(harm).expect("it was seen"));
+        let rates = trials.iter().map(|estimator| estimator.rate(harm).expect("it was seen"));
         let covering = rates.filter(|rate| (1.0 - exact / rate.value / YEAR.0 as f64).abs() <= rate.error).count();
         assert!((134..150).contains(&covering), "{covering} of 150");
     }
@@ -88,12 +88,12 @@ fn a_mean_weight_far_from_one_gives_no_estimate() {
     assert!(row.doubts[0].contains("their mean is 0.80"), "{:?}", row.doubts);
 }
 
-/// The results of up to 500 episodes whose weight and harm `outcome` gives.
+/// Evaluates up to 500 episodes. `outcome` gives the weight and the loss of each.
 fn row_of(outcome: impl Fn(u64) -> (f64, f64)) -> SettingRisks {
-    let goal = Goal { has_check: true, precision: 0.2, budget: 500, seed: 1 };
-    let episode = |(weight, harm)| Episode { length: Some(1.0), weight, harms: [harm; 2], ..Episode::default() };
-    let series = series(goal.precision, goal.budget, 1.0 / YEAR.0 as f64, |number| episode(outcome(number)));
-    let mut row = SettingRisks { time_scale: 1.0, ..SettingRisks::default() };
-    check::judge(&series, [1e-3; 2], &goal, &mut row);
-    row
+    let options = Goal { has_check: true, precision: 0.2, budget: 500, seed: 1 };
+    let episode = |(weight, loss)| Episode { length: Some(1.0), weight, harms: [loss; 2], ..Episode::default() };
+    let series = series(options.precision, options.budget, 1.0 / YEAR.0 as f64, |number| episode(outcome(number)));
+    let mut risks = SettingRisks { time_scale: 1.0, ..SettingRisks::default() };
+    check::judge(&series, [1e-3; 2], &options, &mut risks);
+    risks
 }

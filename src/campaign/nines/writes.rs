@@ -1,5 +1,5 @@
-//! The probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes which some
-//! owners missed.
+//! Estimates the probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes
+//! which some owners missed.
 
 use super::catch_up;
 use super::episode::mean;
@@ -16,8 +16,8 @@ use crate::scenario::build::sample::value_size;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Arrival, ClientGroup, FailureDomain, Mix, Spec};
 
-/// The share of outages that may outlast the hints without affecting the estimate. It is small because writes missed in
-/// such an outage stay under-replicated for days.
+/// The fraction of outages that may outlast the hints without affecting the estimate. It is small because writes missed
+/// in such an outage stay under-replicated for days.
 const UNHINTED_FEW: f64 = 1e-3;
 /// The estimate is flagged as too low if a backlog of hints makes losses more likely by this factor.
 const BACKLOG_MATTERS: f64 = 1.25;
@@ -33,13 +33,13 @@ const TOO_MANY_WAYS: &str = "too many ways to lose a write with so many copies, 
 const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive without a backlog, and a repair to follow \
                               each replacement; otherwise they are likelier";
 
-/// The lost writes of a setting.
+/// A model of how a setting loses acknowledged writes.
 pub struct Writes {
-    /// `None` if there are too many ways.
+    /// `None` if there are too many failure sequences to enumerate.
     short: Option<ShortWrites>,
-    /// The mean nanoseconds that a returned owner needs to get the writes that it has missed; `None` if it never does.
+    /// The mean nanoseconds that a restarted owner needs to receive the writes it missed; `None` if it never does.
     lag: Option<f64>,
-    /// The time that a returned owner takes to receive its hints, over the time that it was away.
+    /// The time that a restarted owner takes to receive its hints, divided by its downtime.
     backlog: f64,
     has_repairs: bool,
     loses_buffers: bool,
@@ -83,24 +83,24 @@ impl Writes {
         }
     }
 
-    /// A note on the estimate's assumption of prompt repairs, if that assumption matters.
+    /// Returns a note on the estimate's assumption of prompt repairs, if that assumption matters.
     pub fn note(&self) -> Option<&'static str> {
-        let has_short_writes = self.short.as_ref().is_some_and(ShortWrites::can_happen);
-        if has_short_writes && !self.has_repairs && self.lag.is_some() { Some(PROMPT_REPAIRS) } else { None }
+        let has_partial_writes = self.short.as_ref().is_some_and(ShortWrites::can_happen);
+        if has_partial_writes && !self.has_repairs && self.lag.is_some() { Some(PROMPT_REPAIRS) } else { None }
     }
 
-    /// Estimates the risk of a lost write. `whole` is the estimate for `losses` alone, which covers data that all
-    /// owners have.
+    /// Estimates the risk of a lost write. `replicated` is the estimate for `fault_tree` alone, which covers data that
+    /// all owners have.
     pub fn estimate(
         &self,
-        whole: Estimate,
-        losses: &Exposure,
+        replicated: Estimate,
+        fault_tree: &Exposure,
         (model, classes): (&Model<'_>, &[FailureClass]),
         repairs: &Repairs,
     ) -> Estimate {
-        let Some(short) = &self.short else { return Estimate { doubt: Some(TOO_MANY_WAYS), ..whole } };
+        let Some(partial) = &self.short else { return Estimate { doubt: Some(TOO_MANY_WAYS), ..replicated } };
         let lag = self.lag.unwrap_or(0.0);
-        let sum_without = |name| losses.sum(repairs, LostWrite, name) + short.per_year(repairs, lag, name).all;
+        let sum_without = |name| fault_tree.sum(repairs, LostWrite, name) + partial.per_year(repairs, lag, name).all;
         let sum = sum_without(None);
         let mut causes = Vec::new();
         for class in classes {
@@ -108,40 +108,40 @@ impl Writes {
             causes.push(Cause { name: class.name.clone(), share });
         }
         let main = causes.iter().reduce(|main, next| if next.share > main.share { next } else { main });
-        let whole_matters = whole.sum >= MATTERS * sum;
-        let short_matters = whole.sum < (1.0 - MATTERS) * sum;
-        let repairs_matter = whole.sum + short.per_year(repairs, lag, None).during_repairs >= MATTERS * sum;
+        let replicated_matters = replicated.sum >= MATTERS * sum;
+        let partial_matters = replicated.sum < (1.0 - MATTERS) * sum;
+        let repairs_matter = replicated.sum + partial.per_year(repairs, lag, None).during_repairs >= MATTERS * sum;
         // Each owner that misses a write adds its backlog to the time for which the write has too few copies.
-        let with_backlog =
-            1.0 + (1.0 - whole.sum / sum) * self.backlog * (model.ranges.copies() - fewest_copies(model)) as f64;
-        let mut mattering = classes.iter().zip(&causes).filter(|(_, cause)| cause.share >= MATTERS);
+        let backlog_factor =
+            1.0 + (1.0 - replicated.sum / sum) * self.backlog * (model.ranges.copies() - fewest_copies(model)) as f64;
+        let mut significant = classes.iter().zip(&causes).filter(|(_, cause)| cause.share >= MATTERS);
         let far_too_low = [
             (model.quorums.cases(RiskKind::Writes).iter().any(|case| case.skips_owners), OWN_N),
             (self.loses_buffers, BUFFERED),
-            (short.can_happen() && self.lag.is_none(), NEVER_CATCHES_UP),
-            (with_backlog > margin(LostWrite), SLOW_HINTS),
+            (partial.can_happen() && self.lag.is_none(), NEVER_CATCHES_UP),
+            (backlog_factor > margin(LostWrite), SLOW_HINTS),
         ];
-        let far_too_low = far_too_low.iter().find(|(applies, _)| *applies).map(|(_, why)| *why);
+        let far_too_low = far_too_low.iter().find(|(applies, _)| *applies).map(|(_, reason)| *reason);
         Estimate {
             sum,
             cause: main.expect("something fails").clone(),
             has_several_causes: classes.len() > 1,
-            is_upper_bound: whole.is_upper_bound && whole_matters
-                || short_matters
-                    && (short.is_upper_bound || mattering.any(|(class, _)| is_crowded(class, model, repairs))),
+            is_upper_bound: replicated.is_upper_bound && replicated_matters
+                || partial_matters
+                    && (partial.is_upper_bound || significant.any(|(class, _)| is_crowded(class, model, repairs))),
             too_low: match far_too_low {
                 Some(reason) => Some(reason),
-                None if with_backlog > BACKLOG_MATTERS => Some(SLOW_HINTS),
-                None if repairs_matter => whole.too_low,
+                None if backlog_factor > BACKLOG_MATTERS => Some(SLOW_HINTS),
+                None if repairs_matter => replicated.too_low,
                 None => None,
             },
             is_only_lower_bound: far_too_low.is_some(),
-            ..whole
+            ..replicated
         }
     }
 }
 
-/// The bytes that clients with a known rate write in a second.
+/// Returns the bytes per second written by clients with a known rate.
 fn written(spec: &Spec, files: &Files) -> f64 {
     spec.clients.iter().map(|group| written_bytes_per_second(files, group)).sum()
 }
@@ -153,17 +153,18 @@ fn written_bytes_per_second(files: &Files, group: &ClientGroup) -> f64 {
     open.rate.per_second() * values / (values + get + delete) * value_size(group, files)
 }
 
-/// The smallest number of owners that have a write when it is acknowledged to any client.
+/// Returns the minimum number of owners that have a write when it is acknowledged to any client.
 pub fn fewest_copies(model: &Model<'_>) -> usize {
     let levels = model.quorums.cases(RiskKind::Writes).iter().flat_map(|case| &case.levels);
     levels.map(|quotas| required_responses(quotas) as usize).fold(model.ranges.copies(), usize::min)
 }
 
-/// Whether the failures of a class overlap so often that some events count twice.
+/// Returns whether the failures of a class overlap so often that some events are counted twice.
 fn is_crowded(class: &FailureClass, model: &Model<'_>, repairs: &Repairs) -> bool {
-    let lasts = domains(&model.name_table, class.failure_domain)
+    let durations = domains(&model.name_table, class.failure_domain)
         .into_iter()
         .map(|nodes| repairs.down_for(class, &nodes, Until::Set));
-    let down = if let FailureDomain::Burst(chance) = class.failure_domain { chance } else { class.rate * mean(lasts) };
-    down * neighbours(model) > CROWDED
+    let down_probability =
+        if let FailureDomain::Burst(chance) = class.failure_domain { chance } else { class.rate * mean(durations) };
+    down_probability * neighbours(model) > CROWDED
 }

@@ -20,9 +20,9 @@ use crate::workload::config::Spacing;
 pub enum Rung {
     /// The network hop between clients and the nodes that they contact.
     ClientHop,
-    /// Coordinators that are replicas, and operations that are passed on to one.
+    /// Coordinators that are replicas, and operations that are forwarded to one.
     Routing,
-    /// Loss, duplicates, order and bandwidth of the network.
+    /// Message loss, duplication, ordering and bandwidth.
     Network,
     /// Service times, queues, caches and buffers.
     Storage,
@@ -41,7 +41,7 @@ pub enum Rung {
 }
 
 impl Rung {
-    /// All rungs, from the lowest.
+    /// All rungs, lowest first.
     pub const ALL: [Rung; 10] = [
         Rung::ClientHop,
         Rung::Routing,
@@ -55,7 +55,7 @@ impl Rung {
         Rung::AntiEntropy,
     ];
 
-    /// A short name for the mechanism that the rung adds.
+    /// Returns a short name for the mechanism that the rung adds.
     pub const fn brings(self) -> &'static str {
         match self {
             Rung::ClientHop => "client hop",
@@ -71,12 +71,12 @@ impl Rung {
         }
     }
 
-    /// Removes this rung's mechanism from `spec`. `whole` is the scenario with all rungs.
-    fn take_away(self, spec: &mut Spec, whole: &Spec, name_table: &NameTable) {
+    /// Removes this rung's mechanism from `spec`. `full_spec` is the scenario with all rungs.
+    fn take_away(self, spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
         match self {
             Rung::ClientHop if spec.clients.iter().any(coordinates) => {}
             Rung::ClientHop => spec.network.client = Some(DistSpec::Constant(Span::ZERO)),
-            Rung::Routing => without_routing(spec, whole, name_table),
+            Rung::Routing => without_routing(spec, full_spec, name_table),
             Rung::Network => plain_network(spec),
             Rung::Storage => spec.cluster.storage = defaults(),
             Rung::Timeouts => without_timeouts(spec),
@@ -94,40 +94,45 @@ impl Rung {
     }
 }
 
-/// The scenario without its expectations, and without the mechanisms of rung number `from` and all rungs above it.
+/// Returns the scenario without its expectations, and without the mechanisms of rung number `from` and all rungs above
+/// it.
 pub fn below(spec: &Spec, from: usize) -> Spec {
     let name_table = NameTable::of(spec);
-    let mut low = Spec { expect: Vec::new(), series: Vec::new(), show: None, ..spec.clone() };
+    let mut reduced = Spec { expect: Vec::new(), series: Vec::new(), show: None, ..spec.clone() };
     for rung in Rung::ALL[from..].iter().rev() {
-        rung.take_away(&mut low, spec, &name_table);
+        rung.take_away(&mut reduced, spec, &name_table);
     }
-    low
+    reduced
 }
 
-/// Whether a group's clients coordinate their own requests. Their messages to the nodes are then the model's legs, not
-/// a client hop.
+/// Returns whether a group's clients coordinate their own requests. Their messages to the nodes are then the model's
+/// legs, not a client hop.
 fn coordinates(group: &ClientGroup) -> bool {
     matches!(group.routing, Routing::ClientDriven(_))
 }
 
 /// Adds a coordinator-only node next to each data node that clients may contact, and routes clients to these nodes
 /// instead. Clients are as close to all of them as they were to the nodes of their own region.
-fn without_routing(spec: &mut Spec, whole: &Spec, name_table: &NameTable) {
+fn without_routing(spec: &mut Spec, full_spec: &Spec, name_table: &NameTable) {
     spec.cluster.coordination.write_coordinator = WriteCoordinator::Contacted;
-    let mut beside = CoordinatorNodes { name_table, names: vec![None; name_table.nodes.len()] };
-    let mut all = Vec::new();
-    for (group, original) in spec.clients.iter().zip(&whole.clients) {
+    let mut coordinators = CoordinatorNodes { name_table, names: vec![None; name_table.nodes.len()] };
+    let mut groups = Vec::new();
+    for (group, original) in spec.clients.iter().zip(&full_spec.clients) {
         // A session that reads others' writes uses a different coordinator than the writer, perhaps in another region.
-        let reads_own = original.shares().write_then_read > 0.0;
-        all.extend(if coordinates(group) { vec![group.clone()] } else { beside.moved(group, reads_own) });
+        let reads_own_writes = original.shares().write_then_read > 0.0;
+        groups.extend(if coordinates(group) {
+            vec![group.clone()]
+        } else {
+            coordinators.moved(group, reads_own_writes)
+        });
     }
-    spec.clients = all;
-    if beside.names.iter().all(Option::is_none) {
+    spec.clients = groups;
+    if coordinators.names.iter().all(Option::is_none) {
         return;
     }
     *spec = name_table.listed(spec);
     let Nodes::List(nodes) = &mut spec.cluster.nodes else { unreachable!("nodes are listed") };
-    for (node, name) in name_table.nodes.iter().zip(&beside.names) {
+    for (node, name) in name_table.nodes.iter().zip(&coordinators.names) {
         nodes.extend(name.clone().map(|name| {
             let region = Some(Name(node.region.clone()));
             let rack = Some(Name(node.rack.clone()));
@@ -141,17 +146,17 @@ fn without_routing(spec: &mut Spec, whole: &Spec, name_table: &NameTable) {
     // A coordinator-only node gets the same link settings as its data node.
     for link in &mut spec.network.links {
         for end in link.between.iter_mut().flatten().chain(&mut link.from).chain(&mut link.to) {
-            let more = end.0.iter().filter_map(|part| match part {
-                Select::Node(name) => beside.names[name_table.node(name)?].clone().map(Select::Node),
+            let added = end.0.iter().filter_map(|part| match part {
+                Select::Node(name) => coordinators.names[name_table.node(name)?].clone().map(Select::Node),
                 _ => None,
             });
-            let more: Vec<Select> = more.collect();
-            end.0.extend(more);
+            let added: Vec<Select> = added.collect();
+            end.0.extend(added);
         }
     }
 }
 
-/// Nodes that only coordinate.
+/// The coordinator-only nodes that are added to a scenario.
 struct CoordinatorNodes<'a> {
     name_table: &'a NameTable,
     /// For each data node, the name of its coordinator-only node, if it has one.
@@ -159,18 +164,18 @@ struct CoordinatorNodes<'a> {
 }
 
 impl CoordinatorNodes<'_> {
-    /// Routes to the coordinator-only counterparts of the members that satisfy `test`.
-    fn contact(&mut self, test: impl Fn(usize) -> bool) -> Routing {
+    /// Returns a routing to the coordinator-only counterparts of the members that satisfy `predicate`.
+    fn contact(&mut self, predicate: impl Fn(usize) -> bool) -> Routing {
         let nodes = &self.name_table.nodes;
         let mut contacted = Vec::new();
-        for at in (0..nodes.len()).filter(|&at| nodes[at].member && test(at)) {
-            let mut name = nodes[at].name.clone();
-            if nodes[at].capacity > 0.0 {
-                name = format!("beside-{}", at + 1);
+        for index in (0..nodes.len()).filter(|&index| nodes[index].member && predicate(index)) {
+            let mut name = nodes[index].name.clone();
+            if nodes[index].capacity > 0.0 {
+                name = format!("beside-{}", index + 1);
                 while self.name_table.node(&name).is_some() {
                     name.push('-');
                 }
-                self.names[at] = Some(Name(name.clone()));
+                self.names[index] = Some(Name(name.clone()));
             }
             contacted.push(Select::Node(Name(name)));
         }
@@ -179,15 +184,17 @@ impl CoordinatorNodes<'_> {
 
     /// Reroutes a group to coordinators that are not replicas. The group is split by region if it is spread over
     /// several and its sessions read their own writes.
-    fn moved(&mut self, group: &ClientGroup, reads_own: bool) -> Vec<ClientGroup> {
+    fn moved(&mut self, group: &ClientGroup, reads_own_writes: bool) -> Vec<ClientGroup> {
         let name_table = self.name_table;
-        let with = |routing: Routing| ClientGroup { routing, location: Location::Nowhere, ..group.clone() };
+        let with_routing = |routing: Routing| ClientGroup { routing, location: Location::Nowhere, ..group.clone() };
         if let Routing::LoadBalancer(LoadBalancer { among: Among::Of(among), .. }) = &group.routing {
             // Nodes that are selected at random or by key are not known here, so all nodes are used in that case.
             let chosen = name_table.nodes_of(among);
-            return vec![with(self.contact(|at| chosen.as_ref().is_none_or(|nodes| nodes.contains(&at))))];
+            return vec![with_routing(
+                self.contact(|index| chosen.as_ref().is_none_or(|nodes| nodes.contains(&index))),
+            )];
         }
-        // A replica of the key is, over all keys, any node.
+        // Over all keys, any node can be a replica.
         let is_ring_aware = matches!(group.routing, Routing::RingAware(_));
         let region = match &group.location {
             Location::Region(region) => Some(&region.0),
@@ -197,17 +204,17 @@ impl CoordinatorNodes<'_> {
         if let Some(region) = region
             && !is_ring_aware
         {
-            return vec![with(self.contact(|at| name_table.nodes[at].region == *region))];
+            return vec![with_routing(self.contact(|index| name_table.nodes[index].region == *region))];
         }
-        if is_ring_aware || !reads_own || group.location == Location::Nowhere || name_table.regions.len() < 2 {
-            return vec![with(self.contact(|_| true))];
+        if is_ring_aware || !reads_own_writes || group.location == Location::Nowhere || name_table.regions.len() < 2 {
+            return vec![with_routing(self.contact(|_| true))];
         }
         let regions = name_table.regions.len() as u32;
-        let parts = name_table.regions.iter().enumerate().filter_map(|(number, region)| {
+        let parts = name_table.regions.iter().enumerate().filter_map(|(region_index, region)| {
             // Each region has its share of the sessions, and of the rate.
-            let count = (group.count + regions - 1 - number as u32) / regions;
-            let mut part = with(self.contact(|at| name_table.nodes[at].region == *region));
-            part.name = Name(format!("{}-{}", group.name, number + 1));
+            let count = (group.count + regions - 1 - region_index as u32) / regions;
+            let mut part = with_routing(self.contact(|index| name_table.nodes[index].region == *region));
+            part.name = Name(format!("{}-{}", group.name, region_index + 1));
             part.count = count;
             if let Arrival::Open(open) = &mut part.arrival {
                 open.rate = share(open.rate, f64::from(count) / f64::from(group.count));
@@ -218,9 +225,9 @@ impl CoordinatorNodes<'_> {
     }
 }
 
-/// A part of a rate, to nine decimals.
-fn share(rate: Rate, share: f64) -> Rate {
-    let rounded = parse_rate(&format!("{:.9}/s", rate.events * share)).expect("it is a rate");
+/// Scales a rate by `fraction`, rounded to nine decimals.
+fn share(rate: Rate, fraction: f64) -> Rate {
+    let rounded = parse_rate(&format!("{:.9}/s", rate.events * fraction)).expect("it is a rate");
     Rate { events: rounded.events, ..rate }
 }
 
@@ -309,8 +316,8 @@ mod tests {
 
     #[test]
     fn the_lowest_rung_has_the_conditions_of_the_model() {
-        let low = below(&read(FILE), 0);
-        let tree = low.encode();
+        let lowest = below(&read(FILE), 0);
+        let tree = lowest.encode();
         let coordinator = |n: u32, region: &str, rack: &str| json!({ "name": format!("beside-{n}"), "region": region, "rack": rack, "capacity": 0 });
         let beside = [("e", "r1"), ("w", "r2"), ("e", "r1"), ("w", "r2")].into_iter().zip(1..);
         let beside: Vec<_> = beside.map(|((region, rack), n)| coordinator(n, region, rack)).collect();
@@ -320,7 +327,7 @@ mod tests {
             json!({ "between_regions": "40ms", "client": "0s",
                 "links": [ { "between": [["n1", "beside-1"], ["n2", "beside-2"]], "delay": "7ms" } ] })
         );
-        let work = |n: u32, count: u32, rate: &str, among: [&str; 2]| {
+        let client_group = |n: u32, count: u32, rate: &str, among: [&str; 2]| {
             let mut group = json!({ "name": format!("users-{n}"), "arrival": { "open": { "rate": rate } }, "keys": "new",
                 "mix": { "write_then_read": 1 }, "timeout": "never", "location": "nowhere",
                 "routing": { "load_balancer": { "among": among } } });
@@ -329,28 +336,31 @@ mod tests {
             }
             group
         };
-        let work = [work(1, 2, "200/s", ["beside-1", "beside-3"]), work(2, 1, "100/s", ["beside-2", "beside-4"])];
-        assert_eq!(tree["clients"], json!(work));
-        assert!(low.script.is_empty() && low.expect.is_empty() && low.cluster.storage == defaults());
-        assert_eq!(low.cluster.coordination.write_coordinator, WriteCoordinator::Contacted);
-        assert_eq!(low.cluster.read_repair, Mechanism::Off);
+        let groups = [
+            client_group(1, 2, "200/s", ["beside-1", "beside-3"]),
+            client_group(2, 1, "100/s", ["beside-2", "beside-4"]),
+        ];
+        assert_eq!(tree["clients"], json!(groups));
+        assert!(lowest.script.is_empty() && lowest.expect.is_empty() && lowest.cluster.storage == defaults());
+        assert_eq!(lowest.cluster.coordination.write_coordinator, WriteCoordinator::Contacted);
+        assert_eq!(lowest.cluster.read_repair, Mechanism::Off);
     }
 
     #[test]
     fn clients_that_read_writes_of_others_use_any_coordinator() {
-        let low = below(&read(&FILE.replace(r#""write_then_read": 1, "get""#, r#""put": 1, "get""#)), 0);
-        assert_eq!((low.clients.len(), low.clients[0].count), (1, 3), "no region has its own");
+        let lowest = below(&read(&FILE.replace(r#""write_then_read": 1, "get""#, r#""put": 1, "get""#)), 0);
+        assert_eq!((lowest.clients.len(), lowest.clients[0].count), (1, 3), "no region has its own");
         let all = json!({ "load_balancer": { "among": ["beside-1", "beside-2", "beside-3", "beside-4"] } });
-        assert_eq!(low.clients[0].routing.encode(), all);
+        assert_eq!(lowest.clients[0].routing.encode(), all);
     }
 
     #[test]
     fn every_rung_is_a_scenario_and_the_top_is_the_file() {
-        let whole = read(FILE);
+        let full_spec = read(FILE);
         for from in 0..=Rung::ALL.len() {
-            let rung = below(&whole, from);
+            let rung = below(&full_spec, from);
             assert_eq!(read(&rung.to_string()), rung);
         }
-        assert_eq!(below(&whole, Rung::ALL.len()), Spec { expect: Vec::new(), show: None, ..whole });
+        assert_eq!(below(&full_spec, Rung::ALL.len()), Spec { expect: Vec::new(), show: None, ..full_spec });
     }
 }

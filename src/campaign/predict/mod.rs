@@ -31,10 +31,10 @@ use ladder::{Rung, below};
 /// The maximum number of trials, which bounds memory.
 pub const TRIALS_MAX: u64 = 20_000_000;
 
-/// What is predicted and compared.
+/// Options for a prediction.
 #[derive(Clone, PartialEq, Debug)]
 pub struct PredictionOptions {
-    /// Trials of the model.
+    /// The number of Monte Carlo trials of the model.
     pub trials: usize,
     /// The seed of the trials.
     pub seed: u64,
@@ -44,7 +44,7 @@ pub struct PredictionOptions {
     pub all: bool,
 }
 
-/// The metrics that a prediction is about, with `fresh_at` at these times beside 0.
+/// Returns the metrics to predict, with `fresh_at` at time 0 and at each time in `after`.
 pub fn metrics(after: &[Span]) -> Vec<Metric> {
     let mut times = vec![Span::ZERO];
     times.extend(after.iter().copied().filter(|after| *after != Span::ZERO));
@@ -54,12 +54,12 @@ pub fn metrics(after: &[Span]) -> Vec<Metric> {
     fresh.chain(visible).chain(latency(MetricOp::Get)).chain(latency(MetricOp::Put)).collect()
 }
 
-/// What is simulated to compare a prediction with.
+/// Selects the simulations to compare a prediction with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Comparison {
     /// Nothing is simulated.
     Nothing,
-    /// The scenario as it is.
+    /// The unchanged scenario.
     Scenario,
     /// The scenario, and a series of variants that lead from the model to the scenario by adding one mechanism each.
     Ladder,
@@ -68,10 +68,10 @@ pub enum Comparison {
 /// Simulates a list of runs, each with its setting number, and returns the results in the same order.
 pub(crate) type BatchSimulator<'a> = dyn Fn(&[(u32, RunConfig)], &Arc<Checks>) -> Result<Vec<RunResult>, String> + 'a;
 
-/// Predicts all settings of a scenario, and compares them with runs.
+/// Predicts all settings of a scenario, and compares the predictions with simulated runs as `comparison` requests.
 ///
 /// # Errors
-/// There is nothing to predict, a setting cannot be turned into a run, or `simulate` fails.
+/// Fails if there is nothing to predict, a setting cannot be turned into a run, or `simulate` fails.
 pub(crate) fn predict_settings(
     source: &dyn Source,
     campaign: &Campaign,
@@ -122,12 +122,11 @@ pub(crate) fn predict_settings(
     Ok(rows)
 }
 
-/// The runs of a setting.
 fn runs_of(results: &[RunResult], setting: u32) -> Vec<&RunResult> {
     results.iter().filter(|run| run.setting == setting).collect()
 }
 
-/// The data to run variants of a scenario without some mechanisms.
+/// Simulates the variants of a scenario that lack some mechanisms.
 struct Ladder<'a> {
     source: &'a dyn Source,
     campaign: &'a Campaign,
@@ -149,37 +148,37 @@ impl Ladder<'_> {
         let Campaign { loaded, seeds: (first, last), .. } = self.campaign;
         let (first, last) = (*first, *last);
         let spec = setting.spec.single(first);
-        let mut before: Option<RunConfig> = None;
-        for missing in 0..=Rung::ALL.len() {
-            let brings = match missing.checked_sub(1) {
+        let mut previous: Option<RunConfig> = None;
+        for rung_count in 0..=Rung::ALL.len() {
+            let label = match rung_count.checked_sub(1) {
                 None => "its conditions".to_string(),
                 Some(rung) => format!("+ {}", Rung::ALL[rung].brings()),
             };
-            let text = below(&spec, missing).to_string();
+            let text = below(&spec, rung_count).to_string();
             let configs = match self.configs(&text, first, last) {
                 Ok(configs) => configs,
                 Err(reason) => {
-                    row.notes.push(format!("the ladder skips \"{brings}\": {}", reason.trim()));
+                    row.notes.push(format!("the ladder skips \"{label}\": {}", reason.trim()));
                     continue;
                 }
             };
             let (_, first_config) = &configs[0];
-            if before.as_ref() == Some(first_config) {
+            if previous.as_ref() == Some(first_config) {
                 continue;
             }
-            let whole = run_config(&setting.spec, first, &loaded.files);
-            if whole.is_ok_and(|whole| whole.config == *first_config) {
-                row.add_rung(&brings, &runs_of(self.results, setting.number), options);
+            let full = run_config(&setting.spec, first, &loaded.files);
+            if full.is_ok_and(|full| full.config == *first_config) {
+                row.add_rung(&label, &runs_of(self.results, setting.number), options);
             } else {
                 let results = (self.simulate)(&configs, &self.checks)?;
-                row.add_rung(&brings, &results.iter().collect::<Vec<_>>(), options);
+                row.add_rung(&label, &results.iter().collect::<Vec<_>>(), options);
             }
-            before = configs.into_iter().next().map(|(_, config)| config);
+            previous = configs.into_iter().next().map(|(_, config)| config);
         }
         Ok(())
     }
 
-    /// The runs of a variant, one for each seed.
+    /// Builds the runs of a variant, one for each seed.
     fn configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
         let edited = Edited { name: self.source.name(), text, of: self.source };
         let loaded = scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
@@ -194,13 +193,13 @@ pub type Numbers = Vec<Option<Estimate>>;
 /// The predicted and the simulated values of a setting, or of one of its client groups.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Row {
-    /// Number of the setting.
+    /// The number of the setting.
     pub setting: u32,
-    /// Axes and their values.
+    /// The name of each sweep axis, with its value in this setting.
     pub values: Vec<(String, String)>,
-    /// The group that reads, if groups differ in N, R or W.
+    /// The client group that reads, if groups differ in N, R or W.
     pub client: Option<String>,
-    /// N, R and W.
+    /// The N, R and W that the prediction is for.
     pub question: Question,
     /// The model's prediction; `None` if the model does not apply.
     pub predicted: Option<Numbers>,
@@ -215,36 +214,36 @@ pub struct Row {
 }
 
 impl Row {
-    /// Predicts the metrics of a setting for the N, R and W in `asks`.
+    /// Predicts the metrics of a setting for the N, R and W in `question`.
     pub fn predict(
         setting: u32,
         values: Vec<(String, String)>,
         config: &RunConfig,
-        asks: &Question,
+        question: &Question,
         options: &PredictionOptions,
     ) -> Row {
-        let client = asks.client.and_then(|client| group_names(config).nth(client.index()).map(String::from));
+        let client = question.client.and_then(|client| group_names(config).nth(client.index()).map(String::from));
         let mut row = Row {
             setting,
             values,
             client,
-            question: asks.clone(),
+            question: question.clone(),
             predicted: None,
             all: Vec::new(),
             simulated: None,
             ladder: Vec::new(),
             notes: Vec::new(),
         };
-        match trial_setup(config, asks) {
+        match trial_setup(config, question) {
             Err(reason) => row.notes.push(format!("no prediction: {reason}")),
-            Ok(asked) => {
-                let chosen_pair = (usize::from(asks.r), usize::from(asks.w));
-                let pairs = if options.all { all_pairs(asked.deployment.n) } else { vec![chosen_pair] };
-                let outcome = play(&asked.deployment, &pairs, options.trials, options.seed);
+            Ok(setup) => {
+                let chosen_pair = (usize::from(question.r), usize::from(question.w));
+                let pairs = if options.all { all_pairs(setup.deployment.n) } else { vec![chosen_pair] };
+                let outcome = play(&setup.deployment, &pairs, options.trials, options.seed);
                 let numbers = |(r, w)| {
                     let mut numbers = Vec::new();
                     for metric in &options.metrics {
-                        // A quantile needs as many trials as it would need operations.
+                        // A quantile needs as many trials as it would need operations in a run.
                         let has_enough = options.trials as u64 >= metric.samples_needed();
                         numbers.push(if has_enough { predicted(&outcome, r, w, metric) } else { None });
                     }
@@ -254,22 +253,22 @@ impl Row {
                 if options.all {
                     row.all = pairs.iter().map(|&(r, w)| (r, w, numbers((r, w)))).collect();
                 }
-                if asked.loss > 0.0 {
+                if setup.loss > 0.0 {
                     row.notes.push(format!(
                         "the model ignores message loss, which is up to {}% here",
-                        plain(asked.loss * 100.0)
+                        plain(setup.loss * 100.0)
                     ));
                 }
             }
         }
         let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
-        if asks.r + asks.w > asks.n && is_sloppy && row.predicted.is_some() {
+        if question.r + question.w > question.n && is_sloppy && row.predicted.is_some() {
             row.notes.push("with r + w > n the model predicts no stale reads, but it ignores the sloppy quorum".into());
         }
         row
     }
 
-    /// The queries that runs must evaluate for this row.
+    /// Returns the queries that runs must evaluate for this row.
     pub fn queries(&self, options: &PredictionOptions) -> Vec<Query> {
         let narrow = Narrow { client: self.client.clone(), ..Narrow::default() };
         options.metrics.iter().map(|metric| Query { metric: metric.clone(), narrow: narrow.clone() }).collect()
@@ -281,12 +280,12 @@ impl Row {
     }
 
     /// Appends a rung to the ladder, with the values that its runs measured.
-    pub(crate) fn add_rung(&mut self, brings: &str, runs: &[&RunResult], options: &PredictionOptions) {
-        self.ladder.push((brings.to_string(), simulated::estimates(runs, &self.queries(options))));
+    pub(crate) fn add_rung(&mut self, label: &str, runs: &[&RunResult], options: &PredictionOptions) {
+        self.ladder.push((label.to_string(), simulated::estimates(runs, &self.queries(options))));
     }
 }
 
-/// The model's estimate of a metric, in the metric's unit.
+/// Returns the model's estimate of a metric, in the metric's unit.
 fn predicted(outcome: &Prediction, r: usize, w: usize, metric: &Metric) -> Option<Estimate> {
     let ms = |ns: Estimate| Estimate { value: ns.value / 1e6, error: ns.error / 1e6 };
     Some(match metric {

@@ -1,4 +1,4 @@
-//! The simulated values that stand beside a prediction.
+//! Estimates the simulated values that a prediction is compared with.
 
 use super::Numbers;
 use crate::campaign::runs::result::RunResult;
@@ -9,15 +9,15 @@ use crate::measure::Metric;
 use crate::measure::freshness::Freshness;
 use crate::measure::models::wars::Estimate;
 
-/// How many random halves of the runs give an error.
+/// The number of random half-samples of the runs from which an error is estimated.
 const HALVES: u64 = 20;
 
-/// The value of each query, with its standard error if there are several runs.
+/// Returns the value of each query, with its standard error if there are several runs.
 pub(super) fn estimates(runs: &[&RunResult], queries: &[Query]) -> Numbers {
     queries.iter().map(|query| mean_of_runs(runs, query).or_else(|| pooled_visibility(runs, query))).collect()
 }
 
-/// `None` unless every run has a value.
+/// Returns the mean over the runs, or `None` unless every run has a value.
 fn mean_of_runs(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
     let values: Vec<f64> = runs.iter().map(|run| run.answers.get(query)?.number()).collect::<Option<_>>()?;
     (!values.is_empty()).then(|| mean(&values))
@@ -30,18 +30,19 @@ fn mean(values: &[f64]) -> Estimate {
     Estimate { value: mean, error: math::sqrt(squares / (count - 1.0) / count) }
 }
 
-/// A time until visible by the reads of all runs together. Random halves of the runs scatter round it about as far
-/// as it does round the truth. A jackknife would often give no error at all, since the time moves in steps.
+/// Estimates a time until visible from the pooled reads of all runs. Random half-samples of the runs scatter around it
+/// about as much as it does around the true value. A jackknife would often give zero error, since the time changes in
+/// steps.
 fn pooled_visibility(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
     let Metric::Visibility(_) = query.metric else { return None };
-    let chance = query.metric.quantile()?;
+    let quantile = query.metric.quantile()?;
     let pooled = pooled_freshness(runs.iter().copied(), query)?;
-    let value = pooled.time_until_visible(chance, query.metric.samples_needed()).number()?;
+    let value = pooled.time_until_visible(quantile, query.metric.samples_needed()).number()?;
 
     let mut squares = Vec::new();
     for half in 0..HALVES {
         let chosen = runs.iter().copied().filter(|run| derive(run.seed, half) >> 63 == 0);
-        if let Some(ns) = pooled_freshness(chosen, query)?.visibility(chance) {
+        if let Some(ns) = pooled_freshness(chosen, query)?.visibility(quantile) {
             let distance = ns / 1e6 - value;
             squares.push(distance * distance);
         }

@@ -1,6 +1,6 @@
-//! The ways in which work ends early although its input is right.
+//! Reasons for work on valid input to end early.
 
-/// Why some work has no result.
+/// The reason why work ended without a result.
 #[derive(Debug)]
 pub(crate) enum Abort {
     Stopped,

@@ -1,7 +1,7 @@
-//! Whether the operations in progress still pile up when the load ends.
+//! Detects whether in-flight operations are still accumulating when the load ends.
 //!
-//! A queue that grows makes a run look the better the shorter it is. The utilisation of a whole run does not show one that
-//! began late, or one at a single partition of a node.
+//! With a growing queue, a shorter run looks better. The utilization over a whole run does not reveal a queue that
+//! started growing late, or one at a single partition of a node.
 
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
@@ -13,27 +13,26 @@ use crate::workload::rate_at;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Backlog {
-    /// By so many gets and puts; negative if it shrank.
+    /// The backlog grew by this many gets and puts; negative if it shrank.
     Grew(f64),
-    /// All clients wait for their responses, so nothing can pile up.
+    /// All clients are closed-loop, so no backlog can accumulate.
     ClosedClients,
-    /// The steady time holds no whole bucket of the timeline, or the mix of operations is not known in advance.
+    /// The steady period contains no whole timeline bucket, or the operation mix is not known in advance.
     Unknown,
 }
 
-/// The increase in the number of gets and puts in progress, over the last third of the time since the last fault or
-/// load change.
+/// Returns the increase in in-flight gets and puts over the last third of the time since the last fault or load change.
 pub(super) fn growth(config: &RunConfig, measured: &Measured) -> Backlog {
     if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
         return Backlog::ClosedClients;
     }
     let load_ends = measured.end().load_ended_at.unwrap_or(measured.end().ended_at);
-    let steady = last_change(config, measured, load_ends);
-    let last_third = SimTime(load_ends.0 - load_ends.since(steady).0 / 3);
+    let steady_since = last_change(config, measured, load_ends);
+    let last_third = SimTime(load_ends.0 - load_ends.since(steady_since).0 / 3);
     // Skip the bucket that contains the change: the jump at the change is not steady growth.
-    let rows = measured.timeline().iter().filter(|row| steady < row.at && row.to <= load_ends);
+    let rows = measured.timeline().iter().filter(|row| steady_since < row.at && row.to <= load_ends);
     let last = rows.clone().next_back().map(|row| row.at);
-    let (Some(last), Some(requests)) = (last, requests_per_operation(config, steady)) else {
+    let (Some(last), Some(requests)) = (last, requests_per_operation(config, steady_since)) else {
         return Backlog::Unknown;
     };
     let rows = rows.filter(|row| row.at >= last_third.min(last));
@@ -42,32 +41,32 @@ pub(super) fn growth(config: &RunConfig, measured: &Measured) -> Backlog {
     Backlog::Grew(started as f64 * requests - ended as f64)
 }
 
-/// When a fault, a change of the members or a rate of the clients last began or ended.
+/// Returns the last time at which a fault, a membership change or a client rate started or ended.
 fn last_change(config: &RunConfig, measured: &Measured, load_ends: SimTime) -> SimTime {
     let end = measured.end();
     let faults = end.faults.iter().flat_map(|fault| [Some(fault.from), fault.to]);
     let changes = end.moves.iter().flat_map(|change| [Some(change.from), change.to]);
     let rates = config.groups.iter().flat_map(|group| {
-        let next = |at: &SimTime| Some(rate_at(group, *at).1).filter(|next| at < next && *next < load_ends);
+        let next = |time: &SimTime| Some(rate_at(group, *time).1).filter(|next| time < next && *next < load_ends);
         [std::iter::successors(Some(group.start), next).last(), Some(group.stop)]
     });
-    faults.chain(changes).chain(rates).flatten().filter(|at| *at < load_ends).max().unwrap_or(SimTime::ZERO)
+    faults.chain(changes).chain(rates).flatten().filter(|time| *time < load_ends).max().unwrap_or(SimTime::ZERO)
 }
 
-/// The mean number of gets and puts per operation. It is needed because the timeline counts operations when they start,
-/// but gets and puts when they end.
-fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
+/// Returns the mean number of gets and puts per operation. It is needed because the timeline counts operations when
+/// they start, but gets and puts when they end.
+fn requests_per_operation(config: &RunConfig, time: SimTime) -> Option<f64> {
     let mut requests = 0.0;
     let mut rate = 0.0;
     for group in &config.groups {
-        let arrivals = rate_at(group, at).0;
+        let arrivals = rate_at(group, time).0;
         let (requests_each, operations_each) = work_per_arrival(group);
         requests += arrivals * requests_each;
         rate += arrivals * operations_each;
     }
     let mean = requests / rate;
     let has_conflicts = config.node.coordination.conflicts == Conflicts::Refused;
-    let keeps_the_mean = |group: &GroupConfig| match group.arrival {
+    let preserves_mean = |group: &GroupConfig| match group.arrival {
         // The number of retried updates is not known in advance.
         _ if has_conflicts && group.retries > 0 && group.driver.retry.on.contains(&Outcome::Refused) => false,
         Arrival::Open { .. } => true,
@@ -77,10 +76,10 @@ fn requests_per_operation(config: &RunConfig, at: SimTime) -> Option<f64> {
         }
         Arrival::Trace(_) => false,
     };
-    if rate > 0.0 && config.groups.iter().all(keeps_the_mean) { Some(mean) } else { None }
+    if rate > 0.0 && config.groups.iter().all(preserves_mean) { Some(mean) } else { None }
 }
 
-/// The mean numbers of requests and of operations that one arrival brings.
+/// Returns the mean numbers of requests and of operations per arrival.
 fn work_per_arrival(group: &GroupConfig) -> (f64, f64) {
     let mut requests = 0.0;
     let mut operations = 0.0;

@@ -1,4 +1,4 @@
-//! What verdicts need to know of a run beside its metrics.
+//! Facts: information about a run, beyond its metrics, that is needed to evaluate expectations.
 
 use super::backlog::{self, Backlog};
 use super::late_writes::LateWrite;
@@ -11,7 +11,7 @@ use crate::check::opportunities::Opportunities;
 use crate::cluster::config::RunConfig;
 use crate::measure::{Measured, Metric, MetricValue};
 
-/// A fact that runs are asked to keep. The method of [`Facts`] that has its name says what it is.
+/// A fact that runs can be asked to record. The corresponding method of [`RunFacts`] describes each one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Fact {
     Opportunities,
@@ -22,7 +22,7 @@ pub(crate) enum Fact {
     Reads(Query),
 }
 
-/// What a run has kept of the [`Fact`] of the same name.
+/// The recorded value of the [`Fact`] variant with the same name.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum FactValue {
     Opportunities(Opportunities),
@@ -33,12 +33,12 @@ pub(crate) enum FactValue {
     Reads(u64),
     /// The run failed, or lacks the window, the clients or the reads that the fact is about.
     Absent,
-    /// The run is from the journal of a build that did not keep the fact.
+    /// The run comes from a journal written by a build that did not record the fact.
     NotStored,
 }
 
 impl Fact {
-    /// Works the fact out from what the observers of a finished run have found.
+    /// Computes the fact from the observers' results for a finished run.
     pub(super) fn value(
         &self,
         config: &RunConfig,
@@ -68,15 +68,15 @@ impl Fact {
     }
 }
 
-/// The metrics and the facts of one run.
+/// Access to the metrics and facts of one run.
 pub(crate) trait Facts {
-    /// A metric; `None` if the run was not asked for it.
+    /// Returns a metric's value, or `None` if it was not requested.
     fn value(&self, query: &Query) -> Option<MetricValue>;
 
-    /// `None` if the run was not asked for it.
+    /// Returns a fact's value, or `None` if it was not requested.
     fn fact(&self, fact: &Fact) -> Option<FactValue>;
 
-    /// A metric as a bound judges it, with failed operations as the slowest.
+    /// Returns a metric's value for comparison with a bound, with failed operations ranked slowest.
     fn for_bound(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
         Some(match self.fact(&Fact::ForBound(Query { metric: metric.clone(), narrow: narrow.clone() }))? {
             FactValue::ForBound(value) => value,
@@ -85,19 +85,25 @@ pub(crate) trait Facts {
         })
     }
 
-    /// Whether a sampled run is too small for more than a rough value of the query.
+    /// Returns whether a sampled run is too small to measure the query precisely.
     fn is_rough(&self, query: &Query) -> bool {
         self.fact(&Fact::IsRough(query.clone())) == Some(FactValue::IsRough(true))
     }
 
-    /// The reads from which `fresh_at` is estimated; `None` if no read can be stale, or the run did not keep it.
+    /// Returns the number of reads from which `fresh_at` is estimated, or `None` if no read can be stale or it was not
+    /// recorded.
     fn reads(&self, query: &Query) -> Option<u64> {
         if let FactValue::Reads(reads) = self.fact(&Fact::Reads(query.clone()))? { Some(reads) } else { None }
     }
 
-    /// What clients did that could have violated a property. A run that does not know counts as having tested everything.
+    /// Returns the client behavior that could have violated a property. A run without this fact counts as having tested
+    /// everything.
     fn opportunities(&self) -> Opportunities {
-        if let Some(FactValue::Opportunities(had)) = self.fact(&Fact::Opportunities) { had } else { Opportunities::ALL }
+        if let Some(FactValue::Opportunities(opportunities)) = self.fact(&Fact::Opportunities) {
+            opportunities
+        } else {
+            Opportunities::ALL
+        }
     }
 
     fn late_write(&self) -> LateWrite {
@@ -109,13 +115,13 @@ pub(crate) trait Facts {
     }
 }
 
-/// Runs that are judged, with their facts.
+/// A set of runs that also provides their facts.
 pub(crate) trait RunsWithFacts: Runs {
-    /// A fact of the run of a setting with the `seed`-th seed.
+    /// Returns a fact of one run. `seed` is an index into the setting's seeds.
     fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue>;
 }
 
-/// One of the runs that are being judged.
+/// A reference to one of the runs being evaluated.
 pub(crate) struct JudgedRun<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub setting: u32,

@@ -1,4 +1,4 @@
-//! A metric of one run as a bound judges it: with the operations that failed as the slowest.
+//! Computes a run's metrics for comparison with bounds, ranking failed operations as the slowest.
 
 use super::names::scope;
 use crate::campaign::statistics::cell::failures_reach;
@@ -8,7 +8,7 @@ use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;
 use crate::measure::{Measured, Metric, MetricValue};
 
-/// A metric as a bound judges it; `None` if the run lacks its window or clients.
+/// Returns the value to compare with a bound, or `None` if the run lacks the query's window or clients.
 pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
@@ -16,34 +16,36 @@ pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> O
         return Some(unless_most_failed(&query.metric, value, &|metric| measured.value(metric, &scope).number()));
     };
     let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
-    // A sample has no latencies, but it shows when failures alone reach the percentile.
+    // A sampled run has no latencies, but it does show when failures alone reach the percentile.
     with_failures_last(&percentile, RankedLatencies { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
         .or(Some(value))
 }
 
-/// Returns `value`, or `Never` for a mean latency if most operations failed. `lookup` gives other metrics of the same scope.
+/// Returns `value`, or `Never` for a mean latency if most operations failed. `lookup` gives other metrics of the same
+/// scope.
 pub(crate) fn unless_most_failed(
     metric: &Metric,
     value: MetricValue,
     lookup: &dyn Fn(&Metric) -> Option<f64>,
 ) -> MetricValue {
-    let class = metric.distribution().filter(|of| of.includes_failures()).and_then(Distribution::op_class);
+    let class =
+        metric.distribution().filter(|distribution| distribution.includes_failures()).and_then(Distribution::op_class);
     match class.and_then(|class| lookup(&class.success_metric())) {
         Some(success) if failures_reach(metric, 1.0 - success) => MetricValue::Never,
         _ => value,
     }
 }
 
-/// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain
-/// metric applies.
-pub(crate) fn with_failures_last(percentile: &Percentile, times: RankedLatencies<'_>) -> Option<MetricValue> {
-    let times = Some(percentile.among(times)).filter(|times| times.failed > 0)?;
+/// Computes a percentile with failed operations ranked slowest. Returns `None` if no operation failed, in which case
+/// the plain metric applies.
+pub(crate) fn with_failures_last(percentile: &Percentile, latencies: RankedLatencies<'_>) -> Option<MetricValue> {
+    let latencies = Some(percentile.among(latencies)).filter(|latencies| latencies.failed > 0)?;
     let needed = percentile.metric.samples_needed();
     // Whether the failures would reach the percentile even if all missing samples were fast.
-    let are_too_many = times.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
-    Some(match times.quantile(percentile.q) {
-        _ if times.total_count() < needed && !are_too_many => MetricValue::TooFewSamples,
+    let has_too_many_failures = latencies.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
+    Some(match latencies.quantile(percentile.q) {
+        _ if latencies.total_count() < needed && !has_too_many_failures => MetricValue::TooFewSamples,
         Some(ns) => MetricValue::Number(ns as f64 * 1e-6),
         None => MetricValue::Never,
     })

@@ -14,7 +14,7 @@ use crate::version::Scheme;
 pub(crate) enum LateWrite {
     None,
     Some,
-    /// Plain vector clocks let it do more harm.
+    /// There was one, and plain vector clocks let it violate more properties.
     WithVectorClocks,
 }
 
@@ -27,13 +27,13 @@ impl LateWrite {
         }
     }
 
-    /// Whether `"all"` skips `property` in such a run.
+    /// Returns whether `"all"` skips `property` in such a run.
     pub fn excuses(self, property: Property) -> bool {
-        let acted: &[Threat] = match self {
+        let triggered: &[Threat] = match self {
             LateWrite::None => return false,
             LateWrite::Some => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],
             LateWrite::WithVectorClocks => &Threat::OF_LATE_WRITES,
         };
-        property.threats().any(|threat| acted.contains(&threat))
+        property.threats().any(|threat| triggered.contains(&threat))
     }
 }

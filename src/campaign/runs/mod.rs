@@ -1,4 +1,4 @@
-//! One run: what it is asked, how it is simulated, and what is kept of it.
+//! Simulates a single run, evaluates the requested checks, and summarizes the result.
 
 pub(crate) mod abort;
 pub(crate) mod backlog;

@@ -1,4 +1,4 @@
-//! Translates between the names of windows, clients, nodes and steps and their numbers in a run.
+//! Converts between the names of windows, clients, nodes and steps and their indices in a run.
 
 pub use dynamo_sim_data::narration::names::{group_names, step_name};
 
@@ -11,32 +11,32 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 
 pub(crate) use crate::check::query::REGION_PREFIX;
 
-/// The group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects the
-/// clients in no region.
+/// Returns the group ID by which a [`Scope`] selects the clients of a region. The index after the last region selects
+/// the clients without a region.
 pub(crate) fn clients_in(config: &RunConfig, region: usize) -> GroupId {
     GroupId((config.groups.len() + config.scripted.len() + region) as u16)
 }
 
-/// Whether this is the name that results give to a step without one.
+/// Returns whether `step` is the name that results generate for an unnamed step.
 pub(crate) fn is_unnamed(step: &str) -> bool {
     step.strip_prefix("step-").is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
-/// What a sentence calls a step: its name, or words such as `the crash of n2`.
-pub(crate) fn step_words(config: &RunConfig, number: u32) -> String {
-    let name = step_name(config, number);
+/// Describes a step for use in a message: its name, or a phrase such as `the crash of n2`.
+pub(crate) fn step_words(config: &RunConfig, step_index: u32) -> String {
+    let name = step_name(config, step_index);
     let names = TraceFormatter { config };
-    let Some(step) = config.steps.get(number as usize) else { return name };
+    let Some(step) = config.steps.get(step_index as usize) else { return name };
     if !is_unnamed(&name) {
         return name;
     }
-    let at = if let When::At(at) = step.when { format!(" at {}", timestamp(at)) } else { String::new() };
+    let suffix = if let When::At(time) = step.when { format!(" at {}", timestamp(time)) } else { String::new() };
     match &step.action {
         Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
             format!("the {} of {}", noun(fault), names.nodes(fault.nodes()))
         }
-        Action::Fault(fault) => format!("the {}{at}", noun(fault)),
-        _ => format!("script.{number}"),
+        Action::Fault(fault) => format!("the {}{suffix}", noun(fault)),
+        _ => format!("script.{step_index}"),
     }
 }
 
@@ -51,17 +51,17 @@ fn noun(fault: &Fault) -> &'static str {
     }
 }
 
-/// Whether a word after `at` stands for a node: its name, its rack, its region, or `all`.
-fn selects(config: &RunConfig, word: &str, node: usize) -> bool {
-    match word.split_once(':') {
+/// Returns whether a query's `at` selector matches a node, by its name, its rack, its region, or `all`.
+fn selects(config: &RunConfig, selector: &str, node: usize) -> bool {
+    match selector.split_once(':') {
         Some(("rack", rack)) => config.rack_names.get(node).is_some_and(|name| name == rack),
         Some(("region", region)) => config.region_names[config.network.nodes[node].region as usize] == region,
-        _ => word == "all" || config.node_names[node] == word,
+        _ => selector == "all" || config.node_names[node] == selector,
     }
 }
 
-/// Resolves the names in `narrow` to indices of this run. `None` if the run lacks the window, clients or step, as some
-/// settings of a sweep may.
+/// Resolves the names in `narrow` to indices of this run. Returns `None` if the run lacks the window, clients or step,
+/// as some settings of a sweep may.
 pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
     let window = match narrow.window.as_deref() {
         None => 0,
@@ -71,7 +71,7 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
         None => None,
         Some(name) => Some(match name.strip_prefix(REGION_PREFIX) {
             Some("") => clients_in(config, config.region_names.len()),
-            Some(region) => clients_in(config, config.region_names.iter().position(|known| known == region)?),
+            Some(region) => clients_in(config, config.region_names.iter().position(|candidate| candidate == region)?),
             None => GroupId(group_names(config).position(|group| group == name)? as u16),
         }),
     };

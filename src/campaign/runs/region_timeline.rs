@@ -1,5 +1,5 @@
-//! The notices of one run of a sweep and, if it has cases or bounds on a region, what the clients of each region saw
-//! over time.
+//! Stores the notices of one run of a sweep. If the sweep has cases or bounds on a region, also stores a timeline of
+//! the operations of each region's clients.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -18,17 +18,17 @@ use crate::measure::regions::RegionBucket;
 const OUTAGE_EDGE: f64 = 0.1;
 
 record! {
-    /// One run by region. Times are in nanoseconds, and counts are of simulated operations.
+    /// The timelines of one run, by region. Times are in nanoseconds, and counts are of simulated operations.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
     #[non_exhaustive]
     pub struct RegionTimeline {
         pub bucket: u64,
         pub load_ends: u64,
-        /// When faults and changes of the members began and ended.
+        /// The start and end of each fault and membership change.
         pub faults: Vec<(u64, u64)>,
-        /// When the recoveries from faults and changes of the members began and ended.
+        /// The start and end of each recovery from a fault or membership change.
         pub recoveries: Vec<(u64, u64)>,
-        /// Those with clients; none unless the run measures regions.
+        /// The regions that have clients; empty unless the run measures regions.
         pub regions: Vec<RegionSeries>,
         pub notices: Vec<String> [Sparse],
         pub(crate) notice_kinds: NoticeKinds [Sparse],
@@ -38,11 +38,11 @@ record! {
 }
 
 record! {
-    /// What the clients of one region saw. The lists have one entry per timeline bucket.
+    /// The operations of one region's clients. The lists of numbers have one entry per timeline bucket.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
     #[non_exhaustive]
     pub struct RegionSeries {
-        /// Empty for clients that are in none.
+        /// The name of the region; empty for clients without a region.
         pub name: String,
         pub windows: Vec<RegionWindow>,
         pub operations: Vec<u64>,
@@ -56,35 +56,36 @@ record! {
 }
 
 record! {
-    /// The clients of a region in a window.
+    /// The operations of one region's clients within a window.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
     #[non_exhaustive]
     pub struct RegionWindow {
         pub window: String,
         pub operations: u64,
         pub failed: u64,
-        /// Those that were answered.
+        /// The number of reads that received a response.
         pub reads: u64,
         pub stale: u64,
-        /// Of answered operations, however few.
+        /// The 99th percentile of the latency of successful reads, however few there are.
         pub read_p99: Option<u64>,
+        /// The 99th percentile of the latency of successful writes, however few there are.
         pub write_p99: Option<u64>,
     }
 }
 
-/// The failures of a region as a severity and a duration. A share of the whole run would depend on the run's length.
+/// The failures of a region as a severity and a duration. A failure rate over the whole run would depend on its length.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Outage {
     /// The number of failed operations in the whole run.
     pub failed: u64,
-    /// The share of operations that failed during the outage.
+    /// The fraction of operations that failed during the outage.
     pub share: f64,
     pub buckets: u64,
 }
 
 impl RegionTimeline {
-    /// `None` if the run has no notices and does not measure regions.
+    /// Builds the timeline of a run. Returns `None` if the run has no notices and does not measure regions.
     pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
         let measured = run.measured.as_ref()?;
         let notices = run.end.notices.clone();
@@ -102,7 +103,8 @@ impl RegionTimeline {
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at).0;
         // A permanent crash is shown as ending when its node is replaced.
         let replaced = end.moves.iter().map(|change| change.to).max().flatten();
-        let faults = end.faults.iter().map(|fault| (fault.from, fault.to.or(replaced.filter(|at| *at > fault.from))));
+        let faults =
+            end.faults.iter().map(|fault| (fault.from, fault.to.or(replaced.filter(|time| *time > fault.from))));
         let faults = faults.chain(end.moves.iter().map(|change| (change.from, change.to)));
         let span = |(from, to): (SimTime, Option<SimTime>)| (from.0, to.map_or(end.ended_at.0, |to| to.0));
         let timelines = measured.timelines_by_region().iter().enumerate();
@@ -121,17 +123,17 @@ impl RegionTimeline {
         })
     }
 
-    /// The outage of the region in which most operations failed.
+    /// Returns the outage of the region with the most failed operations.
     pub fn outage(&self) -> Outage {
         self.regions.iter().map(RegionSeries::outage).max_by_key(|outage| outage.failed).unwrap_or_default()
     }
 
-    /// The windows of all regions.
+    /// Returns the windows of all regions.
     pub fn windows(&self) -> impl Iterator<Item = &RegionWindow> {
         self.regions.iter().flat_map(|region| &region.windows)
     }
 
-    /// Whether the lists of each region are equally long, which those of a damaged file may not be.
+    /// Returns whether each region's lists have equal lengths, which a corrupt file may violate.
     pub(crate) fn is_sound(&self) -> bool {
         self.regions.iter().all(has_equal_lengths)
     }
@@ -159,15 +161,15 @@ impl RegionSeries {
             let stale = tally.stale;
             RegionWindow { window, operations, failed: operations - ok, reads, stale, read_p99, write_p99 }
         });
-        let each = |count: fn(&RegionBucket) -> u64| timeline.iter().map(count).collect();
+        let per_bucket = |count: fn(&RegionBucket) -> u64| timeline.iter().map(count).collect();
         RegionSeries {
             name: config.region_names.get(region).cloned().unwrap_or_default(),
             windows: windows.collect(),
-            operations: each(|bucket| bucket.operations),
-            failed: each(|bucket| bucket.failed),
-            reads: each(|bucket| bucket.reads),
-            stale: each(|bucket| bucket.stale),
-            stale_remote: each(|bucket| bucket.stale_remote),
+            operations: per_bucket(|bucket| bucket.operations),
+            failed: per_bucket(|bucket| bucket.failed),
+            reads: per_bucket(|bucket| bucket.reads),
+            stale: per_bucket(|bucket| bucket.stale),
+            stale_remote: per_bucket(|bucket| bucket.stale_remote),
             read_p99: timeline
                 .iter()
                 .map(|bucket| if measured.has_full_load() { bucket.read_p99 } else { None })
@@ -177,28 +179,32 @@ impl RegionSeries {
 
     fn outage(&self) -> Outage {
         let buckets = self.failed.iter().copied().zip(self.operations.iter().copied());
-        let share = |failed: u64, operations: u64| failed as f64 / operations.max(1) as f64;
-        let worst = buckets.clone().map(|(failed, operations)| share(failed, operations)).fold(0.0, f64::max);
+        let failure_rate = |failed: u64, operations: u64| failed as f64 / operations.max(1) as f64;
+        let worst = buckets.clone().map(|(failed, operations)| failure_rate(failed, operations)).fold(0.0, f64::max);
 
         let mut failed_within = 0;
         let mut operations_within = 0;
         let mut length = 0;
-        let mut is_on = false;
+        let mut in_outage = false;
         for (failed, operations) in buckets {
-            let is_within = failed > 0 && share(failed, operations) >= OUTAGE_EDGE * worst;
+            let is_within = failed > 0 && failure_rate(failed, operations) >= OUTAGE_EDGE * worst;
             if is_within {
                 failed_within += failed;
                 operations_within += operations;
             }
-            // Closed clients begin nothing while they wait for an operation that will fail.
+            // Closed-loop clients start nothing while they wait for an operation that will fail.
             if operations > 0 {
-                is_on = is_within;
+                in_outage = is_within;
             }
-            if is_on {
+            if in_outage {
                 length += 1;
             }
         }
-        Outage { failed: self.failed.iter().sum(), share: share(failed_within, operations_within), buckets: length }
+        Outage {
+            failed: self.failed.iter().sum(),
+            share: failure_rate(failed_within, operations_within),
+            buckets: length,
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What each run is asked, its result, and the summary that is kept of it.
+//! The checks requested of a run, its full result, and its compact summary.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,15 +18,15 @@ use crate::protocol::coverage::Coverage;
 pub(crate) struct Checks {
     /// The metrics to measure, each with its window and scope.
     pub queries: BTreeSet<Query>,
-    /// What verdicts need beside these metrics.
+    /// The facts that verdicts need besides these metrics.
     pub facts: BTreeSet<Fact>,
     /// The properties to check.
     pub properties: BTreeSet<Property>,
     /// Whether coverage points are counted.
     pub marks: bool,
-    /// Whether the notices that follow from a run's measurements are left out, since nobody would read them.
+    /// Whether to skip the notices derived from a run's measurements, because nobody would read them.
     pub omits_notices: bool,
-    /// The clients whose freshness of reads is kept, so that it can be pooled over runs.
+    /// The scopes whose read freshness is recorded, so that it can be pooled over runs.
     pub freshness: BTreeSet<Narrow>,
 }
 
@@ -37,9 +37,9 @@ impl Checks {
         for expectation in expectations {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
-                    let is_of_coverage = |query: &Query| matches!(query.metric, Metric::Marks(_));
-                    checks.marks |=
-                        is_of_coverage(query) || versus.as_ref().is_some_and(|versus| is_of_coverage(&versus.query));
+                    let is_coverage_query = |query: &Query| matches!(query.metric, Metric::Marks(_));
+                    checks.marks |= is_coverage_query(query)
+                        || versus.as_ref().is_some_and(|versus| is_coverage_query(&versus.query));
                     checks.queries.insert(query.clone());
                     checks.queries.extend(versus.as_ref().map(|versus| versus.query.clone()));
                 }
@@ -61,19 +61,18 @@ impl Checks {
 /// The result of one finished run.
 #[derive(Clone, Debug)]
 pub(crate) struct RunResult {
-    /// Number of its setting.
+    /// The number of the run's setting.
     pub setting: u32,
-    /// Its seed.
     pub seed: u64,
     /// The final state of the simulation.
     pub end: RunEnd,
-    /// What it was asked.
+    /// The checks that the run evaluated.
     pub checks: Arc<Checks>,
     /// The value of each query of `checks`.
     pub answers: BTreeMap<Query, MetricValue>,
     /// The value of each fact of `checks`.
     pub facts: BTreeMap<Fact, FactValue>,
-    /// The freshness that `checks` asks for.
+    /// The read freshness for each scope in `checks`.
     pub freshness: BTreeMap<Narrow, Freshness>,
     /// The finding for each property of `checks`.
     pub findings: BTreeMap<Property, Finding>,
@@ -90,15 +89,14 @@ pub(crate) struct RunResult {
 /// The small part of a run's result that stays in memory during a sweep.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct RunSummary {
-    /// Number of its setting.
+    /// The number of the run's setting.
     pub setting: u32,
-    /// Its seed.
     pub seed: u64,
     /// The hash that identifies the run.
     pub digest: u128,
     /// The name of the first script step whose own expectations were violated.
     pub broken_step: Option<String>,
-    /// What it was asked. The three lists below are in its order.
+    /// The checks that the run evaluated, which determine the order of the three lists below.
     pub checks: Arc<Checks>,
     pub answers: Vec<MetricValue>,
     pub facts: Vec<FactValue>,
@@ -108,14 +106,14 @@ pub(crate) struct RunSummary {
 }
 
 impl RunSummary {
-    /// The properties that it has violated.
+    /// Returns the properties that the run violated.
     pub(crate) fn violated(&self) -> impl Iterator<Item = Property> {
         let findings = self.checks.properties.iter().zip(&self.findings);
         findings.filter(|(_, finding)| matches!(finding, Finding::Violated { .. })).map(|(property, _)| *property)
     }
 
-    /// The summary of a run in which the simulator failed.
-    pub fn failed(setting: u32, seed: u64, checks: &Arc<Checks>, why: String) -> RunSummary {
+    /// Creates the summary of a run in which the simulator failed.
+    pub fn failed(setting: u32, seed: u64, checks: &Arc<Checks>, message: String) -> RunSummary {
         RunSummary {
             setting,
             seed,
@@ -125,13 +123,13 @@ impl RunSummary {
             answers: vec![MetricValue::NothingToMeasure; checks.queries.len()],
             facts: vec![FactValue::Absent; checks.facts.len()],
             findings: vec![Finding::NotJudged("the run failed"); checks.properties.len()],
-            failed: Some(why),
+            failed: Some(message),
         }
     }
 }
 
 impl RunResult {
-    /// The summary of this run, for keeping in memory during a sweep.
+    /// Returns the summary that stays in memory during a sweep.
     pub fn kept(&self) -> RunSummary {
         RunSummary {
             setting: self.setting,
@@ -146,7 +144,7 @@ impl RunResult {
         }
     }
 
-    /// Whether a script step's own expectations were violated.
+    /// Returns whether a script step's own expectations were violated.
     pub fn has_broken_step(&self) -> bool {
         self.broken_step.is_some()
     }
@@ -164,10 +162,10 @@ impl Facts for RunResult {
 
 impl Facts for RunSummary {
     fn value(&self, query: &Query) -> Option<MetricValue> {
-        self.checks.queries.iter().zip(&self.answers).find(|(asked, _)| *asked == query).map(|(_, value)| *value)
+        self.checks.queries.iter().zip(&self.answers).find(|(key, _)| *key == query).map(|(_, value)| *value)
     }
 
     fn fact(&self, fact: &Fact) -> Option<FactValue> {
-        self.checks.facts.iter().zip(&self.facts).find(|(asked, _)| *asked == fact).map(|(_, value)| *value)
+        self.checks.facts.iter().zip(&self.facts).find(|(key, _)| *key == fact).map(|(_, value)| *value)
     }
 }

@@ -1,6 +1,6 @@
-//! Estimates the errors of a sampled run, and names the numbers that may be off by more than 15 %.
+//! Estimates the sampling errors of a sampled run, and reports the quantities that may be off by more than 15 %.
 //!
-//! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
+//! An error is two standard deviations of a count, plus the bias from keys that get fewer operations than real ones.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ const TOLERANCE: f64 = 0.15;
 /// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
 
-/// The numbers of a run that may be off by more than 15 % because it is a sample. A zero is never among them.
+/// Returns the quantities that may be off by more than 15 % because the run is sampled. A zero is never reported.
 pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<SamplingErrorGroup> {
     if measured.has_full_load() {
         return Vec::new();
@@ -47,15 +47,15 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Sampling
 }
 
 pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
-    let rough = rough_quantities(config, measured);
+    let imprecise = rough_quantities(config, measured);
     let kind =
-        if rough.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
-    let words = rough.into_iter().map(SamplingErrorGroup::label).collect::<Vec<_>>().join(", ");
-    if words.is_empty() {
+        if imprecise.contains(&SamplingErrorGroup::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let labels = imprecise.into_iter().map(SamplingErrorGroup::label).collect::<Vec<_>>().join(", ");
+    if labels.is_empty() {
         return None;
     }
     Some(
-        Notice::new(kind, format!("sample: too small for more than a rough measure of {words}"))
+        Notice::new(kind, format!("sample: too small for more than a rough measure of {labels}"))
             .with_subject(NoticeSubject::SampleSize),
     )
 }
@@ -63,10 +63,10 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
 pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
     let metric = &metric.row();
     if let SamplingError::Shared(quantity) = metric.sampling_error() {
-        let rough = rough_quantities(config, measured);
-        // All copies are back only when the hints have arrived.
-        return rough.contains(&quantity)
-            || quantity == SamplingErrorGroup::Repair && rough.contains(&SamplingErrorGroup::Recovery)
+        let imprecise = rough_quantities(config, measured);
+        // All copies are restored only once the hints have arrived.
+        return imprecise.contains(&quantity)
+            || quantity == SamplingErrorGroup::Repair && imprecise.contains(&SamplingErrorGroup::Recovery)
             || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
     }
 
@@ -75,9 +75,9 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
         SamplingError::Like(other) => other,
         _ => metric.clone(),
     };
-    let grows_with_writes_of_a_key =
+    let depends_on_writes_per_key =
         matches!(events.sampling_error(), SamplingError::OfKeys | SamplingError::OfStaleReads);
-    if grows_with_writes_of_a_key && has_starved_keys(config) {
+    if depends_on_writes_per_key && has_starved_keys(config) {
         return true;
     }
     let count = measured.value(&events, scope).number().unwrap_or(0.0);
@@ -90,8 +90,9 @@ struct SampledRun<'a> {
     /// The counters of all nodes, summed over the whole run.
     stats: Stats,
     sample: f64,
-    /// The seconds of load during the longest fault. `after_s` has those after the fault.
+    /// The seconds of load during the longest fault.
     during_s: f64,
+    /// The seconds of load after that fault.
     after_s: f64,
 }
 
@@ -99,8 +100,8 @@ impl<'a> SampledRun<'a> {
     fn new(config: &'a RunConfig, measured: &'a Measured) -> SampledRun<'a> {
         let end = measured.end();
         let mut stats = Stats::default();
-        for of_node in &end.nodes {
-            stats.add(of_node);
+        for node_stats in &end.nodes {
+            stats.add(node_stats);
         }
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
         let spans = end.faults.iter().map(|fault| {
@@ -118,12 +119,13 @@ impl<'a> SampledRun<'a> {
         self.measured.value(metric, &Scope::default()).number().unwrap_or(0.0)
     }
 
-    /// The relative error of a real count of independent events.
+    /// Returns the relative error of a scaled-up count of independent events.
     fn error_of_events(&self, count: f64) -> f64 {
         if count > 0.0 { 2.0 * sqrt(self.sample / count) } else { 0.0 }
     }
 
-    /// The error from the few events in a window, at some nodes or of one step, however many the rest of the run has.
+    /// Returns the error from having few events in a window, at some nodes or for one step, however many the whole run
+    /// has.
     fn error_of_part(&self, quantity: SamplingErrorGroup, metric: &Metric, scope: &Scope) -> f64 {
         if *scope == (Scope { client: scope.client, ..Scope::default() }) {
             return 0.0;
@@ -138,9 +140,9 @@ impl<'a> SampledRun<'a> {
             None => Some(scope.window),
         };
         let Some(window) = window else { return 0.0 };
-        let place = Scope { window, step: None, ..scope.clone() };
-        let number = |metric: &Metric| self.measured.value(metric, &place).number().unwrap_or(0.0);
-        let of_hints = || self.error_of_events(number(&Metric::Hints(HintCount::Created)));
+        let window_scope = Scope { window, step: None, ..scope.clone() };
+        let number = |metric: &Metric| self.measured.value(metric, &window_scope).number().unwrap_or(0.0);
+        let hints_error = || self.error_of_events(number(&Metric::Hints(HintCount::Created)));
         match *metric {
             Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op) => {
                 self.error_of_events(number(&Metric::Count(op)))
@@ -150,48 +152,48 @@ impl<'a> SampledRun<'a> {
             _ if metric.counts_sampled_events() => {
                 self.error_of_events(self.measured.value(metric, scope).number().unwrap_or(0.0))
             }
-            _ if quantity == SamplingErrorGroup::Hints => of_hints(),
+            _ if quantity == SamplingErrorGroup::Hints => hints_error(),
             // Only a throttle makes the time of hints depend on their number.
             _ if self.config.node.hints.is_some_and(|hints| hints.throttle.is_some())
                 && matches!(quantity, SamplingErrorGroup::Recovery | SamplingErrorGroup::Repair) =>
             {
-                of_hints()
+                hints_error()
             }
             _ => 0.0,
         }
     }
 
-    /// The relative error of the failures among a real number of operations.
+    /// Returns the relative error of the failure rate among a scaled-up number of operations.
     fn error_of_share(&self, operations: f64, success: f64) -> f64 {
         self.error_of_events(operations * (1.0 - success)) * sqrt(success)
     }
 
-    /// The greatest errors of any group's number of operations and share of failures.
+    /// Returns the largest errors of any client group's operation count and failure rate.
     fn errors_of_groups(&self) -> [f64; 2] {
         (0..self.config.groups.len()).fold([0.0; 2], |[operations, failures], group| {
             let tally = self.measured.tally(0, Some(GroupId(group as u16)));
-            let [all, ok] = tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample);
-            let of_share = self.error_of_share(all, ok / all.max(1.0));
-            [operations.max(self.error_of_events(all.max(1.0))), failures.max(of_share)]
+            let [started, ok] = tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample);
+            let rate_error = self.error_of_share(started, ok / started.max(1.0));
+            [operations.max(self.error_of_events(started.max(1.0))), failures.max(rate_error)]
         })
     }
 
-    /// The relative error of a scaled-up count of keys that were written within `written_s` seconds (`None` for all
-    /// keys), and that no operation repaired in the following `mended_s` seconds.
-    fn error_of_keys(&self, count: f64, written_s: Option<f64>, mended_s: f64) -> f64 {
+    /// Returns the relative error of a scaled-up count of keys that were written within `written_s` seconds (`None` for
+    /// all keys), and that no operation repaired in the following `repair_s` seconds.
+    fn error_of_keys(&self, count: f64, written_s: Option<f64>, repair_s: f64) -> f64 {
         let mut real = 0.0;
         let mut simulated = 0.0;
         let mut variance = 0.0;
         let mut squares = 0.0;
         for stratum in self.config.keys.strata() {
-            let chance = |pace: f64| {
-                let written = written_s.map_or(1.0, |seconds| 1.0 - exp(-stratum.write_rate * pace * seconds));
-                written * exp(-stratum.operation_rate * pace * mended_s)
+            let probability = |rate_factor: f64| {
+                let written = written_s.map_or(1.0, |seconds| 1.0 - exp(-stratum.write_rate * rate_factor * seconds));
+                written * exp(-stratum.operation_rate * rate_factor * repair_s)
             };
             let weight = stratum.weight as f64;
             let keys = f64::from(stratum.count) * weight;
-            let in_sample = chance(weight / self.sample);
-            real += keys * chance(1.0);
+            let in_sample = probability(weight / self.sample);
+            real += keys * probability(1.0);
             simulated += keys * in_sample;
             variance += keys * weight * in_sample * (1.0 - in_sample);
             squares += keys * weight * in_sample;
@@ -209,7 +211,7 @@ impl<'a> SampledRun<'a> {
         (simulated / real - 1.0).abs() + noise
     }
 
-    /// The error of a real number of stored hints.
+    /// Returns the relative error of a scaled-up count of stored hints.
     fn error_of_hints(&self, count: u64) -> f64 {
         let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == HintRetention::Newest) else {
             return self.error_of_events(count as f64);
@@ -220,7 +222,7 @@ impl<'a> SampledRun<'a> {
         self.error_of_keys(count as f64, Some(seconds / holders as f64 / self.siblings()), 0.0)
     }
 
-    /// About how many siblings a key can gather from puts that have not read it.
+    /// Estimates how many siblings a key can accumulate from puts that have not read it.
     fn siblings(&self) -> f64 {
         const UNBOUNDED: f64 = 1e6;
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
@@ -229,41 +231,42 @@ impl<'a> SampledRun<'a> {
         let mut by_first_key = BTreeMap::new();
         for group in &self.config.groups {
             if group.mix.iter().any(|(kind, _)| *kind == OperationKind::Put) {
-                let most = match group.context {
+                let max_siblings = match group.context {
                     ContextRule::LastSeen => f64::from(group.sessions),
                     _ => UNBOUNDED,
                 };
-                *by_first_key.entry(group.first_key).or_insert(0.0) += most;
+                *by_first_key.entry(group.first_key).or_insert(0.0) += max_siblings;
             }
         }
         by_first_key.into_values().fold(1.0, f64::max)
     }
 
-    /// The relative error of the time to deliver hints, which the node with the most hints determines.
+    /// Returns the relative error of the time to deliver hints, which the node with the most hints determines.
     fn error_of_recovery(&self) -> f64 {
         let Some((hints, throttle)) = self.config.node.hints.and_then(|hints| Some((hints, hints.throttle?))) else {
             return 0.0;
         };
         let senders = if hints.throttle_is_shared { self.config.ring.initial_members.len().max(2) - 1 } else { 1 };
         let throttled_ms = 1e3 * self.stats.hints_bytes_max as f64 * senders as f64 / throttle;
-        let share = throttled_ms / self.number(&Metric::RecoveredAfter).max(throttled_ms).max(1.0);
-        self.error_of_hints(self.stats.hints_held_max) * self.unevenness_of_sizes() * share
+        let throttled_fraction = throttled_ms / self.number(&Metric::RecoveredAfter).max(throttled_ms).max(1.0);
+        self.error_of_hints(self.stats.hints_held_max) * self.unevenness_of_sizes() * throttled_fraction
     }
 
-    /// The relative error from hints that wait for their range to be idle. In a sample they are sent too early, by the
-    /// time between two simulated requests for the range.
+    /// Returns the relative error from hints that wait for their range to be idle. A sampled run sends them too early,
+    /// by the time between two simulated requests for the range.
     fn error_of_idleness(&self) -> f64 {
-        let took_s = self.number(&Metric::RecoveredAfter) / 1e3;
+        let recovery_s = self.number(&Metric::RecoveredAfter) / 1e3;
         match self.config.node.hints.map(|hints| hints.deliver) {
-            Some(Deliver::Idle(wait)) if took_s > 0.0 && self.stats.hints_delivered > 0 => {
+            Some(Deliver::Idle(wait)) if recovery_s > 0.0 && self.stats.hints_delivered > 0 => {
                 let rate = self.number(&Metric::Rate(MetricOp::Ops)) / self.sample;
-                (f64::from(self.config.layout().segments()) / rate).min(2.0 * wait.idle.as_secs()) / took_s
+                (f64::from(self.config.layout().segments()) / rate).min(2.0 * wait.idle.as_secs()) / recovery_s
             }
             _ => 0.0,
         }
     }
 
-    /// How much more a sum of bytes scatters than a count of writes, since groups write values of different sizes.
+    /// Returns how much more a sum of bytes varies than a count of writes, since groups write values of different
+    /// sizes.
     fn unevenness_of_sizes(&self) -> f64 {
         let [mut writes, mut bytes, mut squares] = [0.0; 3];
         for group in &self.config.groups {
@@ -275,7 +278,8 @@ impl<'a> SampledRun<'a> {
         (sqrt(writes * squares) / bytes).max(1.0)
     }
 
-    /// The relative error of a scaled-up count of keys that are still out of date `after_s` seconds after the fault.
+    /// Returns the relative error of a scaled-up count of keys that are still out of date `after_s` seconds after the
+    /// fault.
     fn error_of_keys_behind(&self, count: f64, after_s: f64) -> f64 {
         let loses_data = self
             .config
@@ -288,19 +292,19 @@ impl<'a> SampledRun<'a> {
     fn error_of_differing_keys(&self) -> f64 {
         // Until a fault has ended, the maximum may count only writes in flight, which nobody needs a notice about.
         let has_ended = self.measured.end().faults.iter().any(|fault| fault.to.is_some());
-        let most = if has_ended { self.number(&Metric::DivergentKeysMax) } else { 0.0 };
+        let peak = if has_ended { self.number(&Metric::DivergentKeysMax) } else { 0.0 };
         let at_end = self.error_of_keys_behind(self.number(&Metric::DivergentKeysEnd), self.after_s);
-        at_end.max(self.error_of_keys_behind(most, 0.0))
+        at_end.max(self.error_of_keys_behind(peak, 0.0))
     }
 
     fn error_of_repair(&self) -> f64 {
-        let took_s = self.number(&Metric::RecoveryTime) / 1e3;
-        if self.stats.exchange_keys + self.stats.hints_delivered == 0 && took_s.is_finite() && took_s > 0.0 {
+        let recovery_s = self.number(&Metric::RecoveryTime) / 1e3;
+        if self.stats.exchange_keys + self.stats.hints_delivered == 0 && recovery_s.is_finite() && recovery_s > 0.0 {
             // Only client operations repaired the keys. The last of all real keys would take longer than the last
             // sampled one.
             return f64::INFINITY;
         }
-        self.error_of_keys_behind(self.stats.exchange_keys as f64, took_s.min(self.after_s) / 2.0)
+        self.error_of_keys_behind(self.stats.exchange_keys as f64, recovery_s.min(self.after_s) / 2.0)
     }
 
     fn error_of_movement(&self) -> f64 {
@@ -321,16 +325,17 @@ impl<'a> SampledRun<'a> {
         STREAM_ERROR_KEYS * sources as f64 / self.stats.moved_keys.max(1) as f64 + self.error_of_moved_siblings()
     }
 
-    /// The relative error from siblings: they enlarge written keys, whose share differs between the sample and reality.
+    /// Returns the relative error from siblings. They enlarge written keys, whose fraction differs between sample and
+    /// reality.
     fn error_of_moved_siblings(&self) -> f64 {
         let strata = self.config.keys.strata();
-        let written_share = |size: fn(&Stratum) -> f64| {
+        let written_fraction = |size: fn(&Stratum) -> f64| {
             let written: f64 = strata.iter().filter(|stratum| stratum.write_rate > 0.0).map(size).sum();
             written / strata.iter().map(size).sum::<f64>().max(1.0)
         };
-        let real = written_share(|stratum| f64::from(stratum.count) * stratum.weight as f64);
+        let real = written_fraction(|stratum| f64::from(stratum.count) * stratum.weight as f64);
         let siblings = self.number(&Metric::Siblings(Stat::Mean)).max(1.0);
-        (written_share(|stratum| stratum.count.into()) - real).abs() * (siblings - 1.0)
+        (written_fraction(|stratum| stratum.count.into()) - real).abs() * (siblings - 1.0)
     }
 }
 

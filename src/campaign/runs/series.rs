@@ -1,4 +1,4 @@
-//! The series of one run, with the faults that figures shade.
+//! The time series of one run, and the fault intervals that figures shade.
 
 use super::names::{scope, step_name};
 use crate::check::expectation::Query;
@@ -9,7 +9,7 @@ use crate::measure::series::BucketValue;
 use crate::measure::{Measured, Scope};
 
 record! {
-    /// When a fault or a change of the members lasted.
+    /// The time interval of a fault or a membership change.
     #[derive(Clone, PartialEq, Eq, Debug)]
     #[non_exhaustive]
     pub struct FaultSpan {
@@ -19,7 +19,7 @@ record! {
     }
 }
 
-/// What a run has recorded over time.
+/// The time series that a run recorded.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct RunSeries {

@@ -1,4 +1,4 @@
-//! One run from its configuration to its numbers: a function of plain data, without files.
+//! Simulates one run and measures it, as a pure function of its configuration.
 
 use std::sync::Arc;
 
@@ -21,9 +21,9 @@ use crate::kernel::time::SimTime;
 use crate::measure::tail::TailRecorder;
 use crate::measure::{Metric, MetricValue, Recorder, Scope};
 
-/// Simulates a run and measures it.
-pub(crate) fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keeps_all: bool) -> RunResult {
-    simulate_observed(config, setting, checks, keeps_all, Vec::new())
+/// Simulates and measures a run. The result includes all measurements only if `keep_measurements` is set.
+pub(crate) fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keep_measurements: bool) -> RunResult {
+    simulate_observed(config, setting, checks, keep_measurements, Vec::new())
 }
 
 /// Simulates and measures a run, with additional observers.
@@ -31,10 +31,11 @@ pub(crate) fn simulate_observed(
     config: &RunConfig,
     setting: u32,
     checks: &Arc<Checks>,
-    keeps_all: bool,
-    others: Vec<&mut dyn Observer>,
+    keep_measurements: bool,
+    extra_observers: Vec<&mut dyn Observer>,
 ) -> RunResult {
-    simulate_while(config, setting, checks, keeps_all, others, &mut |_| true).expect("nothing stops it")
+    simulate_while(config, setting, checks, keep_measurements, extra_observers, &mut |_| true)
+        .expect("nothing stops it")
 }
 
 /// The number of events between two checks of whether to continue.
@@ -46,14 +47,14 @@ pub(crate) fn simulate_while(
     config: &RunConfig,
     setting: u32,
     checks: &Arc<Checks>,
-    keeps_all: bool,
-    others: Vec<&mut dyn Observer>,
+    keep_measurements: bool,
+    extra_observers: Vec<&mut dyn Observer>,
     should_continue: &mut dyn FnMut(SimTime) -> bool,
 ) -> Option<RunResult> {
-    let mut built_in = Observers::new(config, checks, keeps_all);
+    let mut built_in = Observers::new(config, checks, keep_measurements);
     let mut end = {
         let mut observers = built_in.all();
-        for other in others {
+        for other in extra_observers {
             observers.push(other);
         }
         let mut simulation = Simulation::new(config, &mut observers);
@@ -69,21 +70,21 @@ pub(crate) fn simulate_while(
     };
     let Observers { recorder, judge, auditor, marker, tail } = built_in;
     // At this point, all notices are about steps that did not have their intended effect.
-    let of_steps = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
-    let mut notices = Vec::from_iter(of_steps);
+    let step_notices = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
+    let mut notices = Vec::from_iter(step_notices);
     notices.extend(super::notices::ineffective_faults::notice_of_late_ones(config, &end));
     notices.extend(super::notices::ineffective_faults::notice(config, &end));
     end.add_notices(notices);
     let (mut violations, judged) = judge.map(Judge::finish).unzip();
-    let marks = marker.map(|marker| marker.finish(&end));
-    let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(marks.clone()));
+    let coverage = marker.map(|marker| marker.finish(&end));
+    let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(coverage.clone()));
     if let (Some(violations), Some(auditor)) = (&mut violations, auditor) {
         violations.merge(auditor.finish(measured.as_ref()));
     }
-    end.violations.extend(violations.iter().flat_map(|found| found.sites()));
+    end.violations.extend(violations.iter().flat_map(|violations| violations.sites()));
     if let Some(measured) = measured.as_ref()
         && !checks.omits_notices
-        && (keeps_all || !checks.queries.is_empty())
+        && (keep_measurements || !checks.queries.is_empty())
     {
         end.add_notices(load::after(config, measured));
         end.add_notices(rough::notice(config, measured));
@@ -92,7 +93,7 @@ pub(crate) fn simulate_while(
         let unrecovered = recovery::fault_outlasting_load(config, measured);
         end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
-    let answer = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
+    let evaluate = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
     let fact = |fact: &Fact| (fact.clone(), fact.value(config, measured.as_ref(), violations.as_ref()));
     let rings = properties::Rings::of(config);
     let mut freshness = std::collections::BTreeMap::new();
@@ -108,7 +109,7 @@ pub(crate) fn simulate_while(
         answers: checks
             .queries
             .iter()
-            .map(|query| (query.clone(), answer(query).unwrap_or(MetricValue::NothingToMeasure)))
+            .map(|query| (query.clone(), evaluate(query).unwrap_or(MetricValue::NothingToMeasure)))
             .collect(),
         facts: checks.facts.iter().map(fact).collect(),
         findings: checks
@@ -117,9 +118,9 @@ pub(crate) fn simulate_while(
             .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
             .collect(),
         freshness,
-        marks,
+        marks: coverage,
         tail: tail.map(|recorder| recorder.finish(config, &end)).unwrap_or_default(),
-        measured: if keeps_all { measured } else { None },
+        measured: if keep_measurements { measured } else { None },
         broken_step: end
             .steps
             .iter()
@@ -129,17 +130,17 @@ pub(crate) fn simulate_while(
     })
 }
 
-/// Simulates the start of a run as [`simulate`] would, until `enough` returns true. `enough` is called about every
-/// thousand events. Returns the simulated time reached.
-pub(crate) fn rehearse(config: &RunConfig, checks: &Checks, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
+/// Simulates the start of a run as [`simulate`] would, until `should_stop` returns true. `should_stop` is called about
+/// every thousand events. Returns the simulated time reached.
+pub(crate) fn rehearse(config: &RunConfig, checks: &Checks, mut should_stop: impl FnMut(SimTime) -> bool) -> SimTime {
     let mut built_in = Observers::new(config, checks, true);
     let mut observers = built_in.all();
     let mut simulation = Simulation::new(config, &mut observers);
-    while simulation.steps(SLICE) && !enough(simulation.now()) {}
+    while simulation.steps(SLICE) && !should_stop(simulation.now()) {}
     simulation.now()
 }
 
-/// The observers that measure and judge a run.
+/// The observers that measure and check a run.
 struct Observers<'a> {
     /// `None` if no metric is needed.
     recorder: Option<Recorder>,
@@ -150,16 +151,16 @@ struct Observers<'a> {
 }
 
 impl<'a> Observers<'a> {
-    fn new(config: &'a RunConfig, checks: &Checks, keeps_all: bool) -> Observers<'a> {
+    fn new(config: &'a RunConfig, checks: &Checks, keep_measurements: bool) -> Observers<'a> {
         let requests = Requests::new(config, checks);
         let is_audited =
             is_judged(config) && checks.properties.iter().any(|property| Auditor::is_required_for(*property));
         let recounts = is_audited && requests.checks(Property::MetricsMatchHistory);
-        let counts_marks =
+        let counts_coverage =
             checks.marks || requests.numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
 
         let mut observers = Observers { recorder: None, judge: None, auditor: None, marker: None, tail: None };
-        if keeps_all || recounts || !checks.queries.is_empty() {
+        if keep_measurements || recounts || !checks.queries.is_empty() {
             observers.recorder = Some(requests.recorder(config));
         }
         if is_judged(config) {
@@ -168,27 +169,27 @@ impl<'a> Observers<'a> {
         if is_audited {
             observers.auditor = Some(Auditor::new(config));
         }
-        if keeps_all && config.records_tail && config.sample == 1 {
+        if keep_measurements && config.records_tail && config.sample == 1 {
             observers.tail = Some(TailRecorder::new(config));
         }
-        if counts_marks {
+        if counts_coverage {
             observers.marker = Some(Marker::new(config));
         }
         observers
     }
 
     fn all<'w>(&'w mut self) -> Vec<&'w mut (dyn Observer + 'w)> {
-        let mut all: Vec<&mut dyn Observer> = Vec::new();
-        all.extend(self.recorder.as_mut().map(|recorder| recorder as &mut dyn Observer));
-        all.extend(self.judge.as_mut().map(|judge| judge as &mut dyn Observer));
-        all.extend(self.auditor.as_mut().map(|auditor| auditor as &mut dyn Observer));
-        all.extend(self.marker.as_mut().map(|marker| marker as &mut dyn Observer));
-        all.extend(self.tail.as_mut().map(|tail| tail as &mut dyn Observer));
-        all
+        let mut observers: Vec<&mut dyn Observer> = Vec::new();
+        observers.extend(self.recorder.as_mut().map(|recorder| recorder as &mut dyn Observer));
+        observers.extend(self.judge.as_mut().map(|judge| judge as &mut dyn Observer));
+        observers.extend(self.auditor.as_mut().map(|auditor| auditor as &mut dyn Observer));
+        observers.extend(self.marker.as_mut().map(|marker| marker as &mut dyn Observer));
+        observers.extend(self.tail.as_mut().map(|tail| tail as &mut dyn Observer));
+        observers
     }
 }
 
-/// What is asked of a run, by its checks and by its configuration.
+/// The queries and properties that a run's checks and configuration request.
 struct Requests<'a> {
     checks: &'a Checks,
     numbers: Vec<Query>,
@@ -205,7 +206,7 @@ impl<'a> Requests<'a> {
         self.checks.properties.contains(&property)
     }
 
-    /// The queries that have one value for a run.
+    /// Returns the queries that have one value per run.
     fn single_values(&self) -> impl Iterator<Item = &Query> {
         self.checks.queries.iter().chain(&self.numbers)
     }
@@ -214,7 +215,7 @@ impl<'a> Requests<'a> {
         self.series.iter().map(|(query, _)| query)
     }
 
-    /// The metrics that are measured by window only because a query asks for that.
+    /// Returns the metrics that are measured per window only because a query requests it.
     fn levels(&self) -> Vec<Metric> {
         let in_windows = self.single_values().filter(|query| query.narrow.window.is_some());
         let metrics = in_windows.chain(self.over_time()).map(|query| query.metric.clone());
@@ -249,7 +250,7 @@ impl<'a> Requests<'a> {
     }
 }
 
-/// Whether the judge is enabled and the run has clients whose operations it can judge.
+/// Returns whether the checker is enabled and the run has clients whose operations it can check.
 fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
 }

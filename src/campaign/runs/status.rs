@@ -11,7 +11,7 @@ use crate::encoding::keyed;
 pub enum Status {
     /// All expectations passed.
     Passed,
-    /// No expectation was violated, but at least one could not be judged, for example for lack of samples.
+    /// No expectation was violated, but at least one could not be evaluated, for example for lack of samples.
     Inconclusive,
     /// At least one expectation was violated.
     Violated,
@@ -24,10 +24,10 @@ keyed!(Status, Status::ALL, Status::key);
 impl Status {
     pub(crate) const ALL: [Status; 4] = [Status::Passed, Status::Inconclusive, Status::Violated, Status::Failed];
 
-    /// The worst of the verdicts on expectations and on steps.
-    pub(crate) fn of<'a>(judgements: impl IntoIterator<Item = &'a Judgement>, is_a_step_broken: bool) -> Status {
-        let of_steps = if is_a_step_broken { Status::Violated } else { Status::Passed };
-        judgements.into_iter().map(|judgement| Status::of_verdict(judgement.verdict)).fold(of_steps, Status::max)
+    /// Returns the worst status among the expectations and the script steps.
+    pub(crate) fn of<'a>(judgements: impl IntoIterator<Item = &'a Judgement>, has_violated_step: bool) -> Status {
+        let step_status = if has_violated_step { Status::Violated } else { Status::Passed };
+        judgements.into_iter().map(|judgement| Status::of_verdict(judgement.verdict)).fold(step_status, Status::max)
     }
 
     pub(crate) const fn of_verdict(verdict: Verdict) -> Status {
@@ -38,7 +38,7 @@ impl Status {
         }
     }
 
-    /// The exit status of the program: 0, 3, 1 or 70.
+    /// Returns the process exit status: 0 if passed, 3 if inconclusive, 1 if violated, and 70 if failed.
     pub const fn exit_code(self) -> u8 {
         match self {
             Status::Passed => 0,
@@ -48,7 +48,7 @@ impl Status {
         }
     }
 
-    /// The value in result files: `held`, `inconclusive`, `broken` or `failed`.
+    /// Returns the value used in result files: `held`, `inconclusive`, `broken` or `failed`.
     pub const fn key(self) -> &'static str {
         match self {
             Status::Passed => "held",

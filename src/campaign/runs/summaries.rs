@@ -1,4 +1,4 @@
-//! The summaries of all runs of a campaign, by which expectations are judged.
+//! The summaries of all runs of a campaign, against which expectations are evaluated.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use crate::check::{Judgement, Runs, Verdict};
 use crate::kernel::sort;
 use crate::measure::MetricValue;
 
-/// The runs of one campaign, setting by setting and seed by seed.
+/// The run summaries of one campaign, ordered by setting and then by seed.
 #[derive(Clone, Debug, Default)]
 pub struct RunSummaries {
-    /// The checks of the runs as sorted lists, in which a binary search finds the place of a value.
+    /// The runs' checks as sorted lists, so that a binary search finds the index of a value.
     queries: Arc<[Query]>,
     facts: Arc<[Fact]>,
     properties: Arc<[Property]>,
@@ -39,7 +39,7 @@ impl RunSummaries {
         }
     }
 
-    /// The runs of each seed by themselves.
+    /// Splits the runs into one collection per seed.
     pub(crate) fn by_seed(&self) -> impl Iterator<Item = RunSummaries> {
         let mut seeds: BTreeMap<u64, Vec<Arc<RunSummary>>> = BTreeMap::new();
         for run in &self.runs {
@@ -54,47 +54,48 @@ impl RunSummaries {
         })
     }
 
-    /// In the order of settings, then of seeds.
+    /// Returns all runs, ordered by setting and then by seed.
     pub(crate) fn all(&self) -> &[Arc<RunSummary>] {
         &self.runs
     }
 
-    /// What the expectations asked of each run.
+    /// Returns the queries that each run evaluated for the expectations.
     pub fn queries(&self) -> &[Query] {
         &self.queries
     }
 
-    /// The runs of a setting, in the order of seeds.
+    /// Returns the runs of a setting, ordered by seed.
     pub(crate) fn of_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
-        let from = self.runs.partition_point(|run| run.setting < setting);
-        let to = self.runs.partition_point(|run| run.setting <= setting);
-        &self.runs[from..to]
+        let start = self.runs.partition_point(|run| run.setting < setting);
+        let end = self.runs.partition_point(|run| run.setting <= setting);
+        &self.runs[start..end]
     }
 
-    /// The runs in which the program failed.
+    /// Returns the runs in which the simulator failed.
     pub(crate) fn failures(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.iter().map(|run| &**run).filter(|run| run.failed.is_some())
     }
 
-    /// The digests, in hex, of all runs in which the simulator did not fail.
+    /// Returns the hexadecimal digests of all runs in which the simulator did not fail.
     pub fn digests(&self) -> Vec<String> {
-        let whole = self.runs.iter().filter(|run| run.failed.is_none());
-        whole.map(|run| format!("{:032x}", run.digest)).collect()
+        let completed = self.runs.iter().filter(|run| run.failed.is_none());
+        completed.map(|run| format!("{:032x}", run.digest)).collect()
     }
 
-    /// The verdict on one run. An expectation that another seed has violated does not count against it.
+    /// Returns the status of one run. An expectation that another seed violated does not count against it.
     pub(crate) fn verdict(&self, run: &RunSummary, judgements: &[Judgement]) -> Status {
         if run.failed.is_some() {
             return Status::Failed;
         }
         let index = self.of_setting(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
         let index = index.ok().map(|index| index as u32);
-        let is_own = |judgement: &&Judgement| {
+        let applies_to_run = |judgement: &&Judgement| {
             judgement.setting == run.setting
-                && (judgement.verdict != Verdict::Broken || judgement.broken_by.is_none_or(|by| Some(by) == index))
+                && (judgement.verdict != Verdict::Broken
+                    || judgement.broken_by.is_none_or(|violator| Some(violator) == index))
         };
         Status::of(
-            judgements.iter().filter(is_own),
+            judgements.iter().filter(applies_to_run),
             run.broken_step.is_some() || self.violating.contains(&(run.setting, run.seed)),
         )
     }
@@ -106,9 +107,9 @@ impl Runs for RunSummaries {
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let answers = self.of_setting(setting).get(seed as usize).map(|run| &run.answers);
-        let answer = answers.zip(self.queries.binary_search(query).ok()).map(|(answers, index)| answers[index]);
-        answer.unwrap_or(MetricValue::NothingToMeasure)
+        let values = self.of_setting(setting).get(seed as usize).map(|run| &run.answers);
+        let value = values.zip(self.queries.binary_search(query).ok()).map(|(values, index)| values[index]);
+        value.unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {

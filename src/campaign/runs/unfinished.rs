@@ -1,4 +1,4 @@
-//! The times that had not ended with a run, and what it still knows of them.
+//! Records duration metrics, such as the recovery time, that were still running when a run ended.
 
 use std::collections::BTreeSet;
 
@@ -24,19 +24,19 @@ const TIMES: [Metric; 7] = [
 ];
 
 record! {
-    /// A time that had not ended with its run.
+    /// A duration that was still running when its run ended.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct UnfinishedTime {
         pub(crate) metric: String,
         pub(crate) step: Option<String> [Sparse],
         pub(crate) lasted_ms: f64,
-        /// Whether nothing was at work any more that could bring the missing copies back.
+        /// Whether no mechanism that could restore the missing copies was still active.
         pub(crate) needs_repair: bool [Sparse],
     }
 }
 
-/// Those of the whole run, and those of the steps that it was asked about.
+/// Collects the unfinished durations of the whole run, and of each step that a query refers to.
 pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &Measured) -> Vec<UnfinishedTime> {
     let mut steps = BTreeSet::from([None]);
     steps.extend(run.answers.keys().map(|query| query.narrow.step.clone()));
@@ -48,7 +48,7 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
     for step in steps {
         let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
         for metric in TIMES {
-            let Some(lasted) = measured.lasted(&metric, &scope) else { continue };
+            let Some(elapsed) = measured.lasted(&metric, &scope) else { continue };
             let needs_repair = match metric {
                 Metric::RecoveryTime => !run.end.faults.iter().any(|fault| is_cut_short(config, measured, fault)),
                 Metric::SyncTime => measured.sync_status().is_some_and(|status| status.state == SyncState::Stalled),
@@ -57,7 +57,7 @@ pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &M
             times.push(UnfinishedTime {
                 metric: metric.to_string(),
                 step: step.clone(),
-                lasted_ms: lasted.as_ms(),
+                lasted_ms: elapsed.as_ms(),
                 needs_repair,
             });
         }

@@ -1,16 +1,16 @@
-//! Notices about defaults that cause a harm which the author of a scenario is unlikely to have meant.
+//! Notices about default values that cause a harm which the scenario's author probably did not intend.
 
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::{Measured, Metric, Scope};
 use crate::workload::config::OperationKind;
 
-/// One sentence for each such default.
+/// Returns one notice for each default that caused a harm.
 pub(super) fn causes(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
-    [unrecovered_losses, overlapping_updates, killed_in_turn].map(|cause| cause(config, measured)).into_iter().flatten()
+    [unrecovered_losses, overlapping_updates, killed_in_turn].map(|check| check(config, measured)).into_iter().flatten()
 }
 
-/// Real stores use TCP, so a reader does not expect the loss of a packet to fail an operation.
+/// Warns about unrecovered packet loss. Real stores use TCP, so users do not expect a lost packet to fail an operation.
 fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
     let network = &config.network;
     let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
@@ -24,7 +24,7 @@ fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String>
     )
 }
 
-/// Whether operations timed out, and some failed while no fault was there to explain it.
+/// Returns whether operations timed out, and some failed while no fault was active.
 fn times_out_without_fault(measured: &Measured) -> bool {
     let count = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(0.0);
     let timeouts = count(Metric::Failures(MetricOp::Ops, FailureReason::Timeout));
@@ -32,7 +32,8 @@ fn times_out_without_fault(measured: &Measured) -> bool {
     timeouts > 0.0 && failures > count(Metric::FaultsFailures)
 }
 
-/// Whoever compares consistency levels expects plain writes, which last write wins does not lose.
+/// Warns about updates in the default mix. Users who compare consistency levels expect plain writes, which last write
+/// wins does not lose.
 fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String> {
     const DEFAULT_MIX: [(OperationKind, f64); 2] = [(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)];
     let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
@@ -44,20 +45,21 @@ fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String
     Some(r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into())
 }
 
-/// An operator drains each node of a rolling restart, so its clients notice nothing.
+/// Warns about unannounced rolling crashes. An operator drains each node of a rolling restart, so clients notice
+/// nothing.
 fn killed_in_turn(config: &RunConfig, measured: &Measured) -> Option<String> {
-    // An operation that needs every replica fails without a drained node too, and draining keeps it away for longer.
+    // An operation that needs every replica also fails while a node is drained, and draining keeps it away for longer.
     let mut profiles = config.groups.iter().map(|group| &config.node.profiles[usize::from(group.profile.0)]);
     if profiles.any(|profile| profile.r.max(profile.w) >= profile.n) {
         return None;
     }
-    let kills = measured.end().faults.iter().find(|fault| {
+    let crash = measured.end().faults.iter().find(|fault| {
         let step = &config.steps[fault.step as usize];
         let is_kill = matches!(step.action, Action::Fault(Fault::Crash { announced: false, silent: false, .. }));
         is_kill && step.turn.is_some() && measured.failures_during(fault) > 0
     })?;
     let name =
-        config.steps[kills.step as usize].name.as_ref().map_or("the crash in turn".into(), |name| format!("`{name}`"));
+        config.steps[crash.step as usize].name.as_ref().map_or("the crash in turn".into(), |name| format!("`{name}`"));
     Some(format!(
         r#"{name} kills its nodes without warning, so operations fail; "crash": {{"nodes": …, "announced": true}} drains them first"#
     ))

@@ -1,9 +1,10 @@
-//! Counts that the bounded memory of the judge has cut short.
+//! Warns when the checker's bounded memory may have caused violations to go uncounted.
 
 use crate::cluster::notice::{Notice, NoticeKind};
 use crate::measure::Measured;
 
-/// A session that misses its own write has a stale read, so only stale reads that are old enough can go uncounted.
+/// Returns a notice if session violations may be undercounted. A session that misses its own write has a stale read, so
+/// only stale reads that are old enough can go uncounted.
 pub(crate) fn sessions(measured: &Measured) -> Option<Notice> {
     let text = "violations of session guarantees are lower bounds: reads missed writes that are older than what the judge \
                 remembers of sessions";

@@ -1,4 +1,4 @@
-//! Warns of faults that affected nothing and therefore tested nothing.
+//! Warns about faults that affected nothing and therefore tested nothing.
 
 use std::collections::BTreeSet;
 use std::mem::{Discriminant, discriminant};
@@ -16,13 +16,13 @@ use crate::version::Scheme;
 const NAMED_MAX: usize = 5;
 
 pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
-    let idle = end.faults.iter().filter(|fault| fault.hits == 0);
-    let mut names: Vec<_> = idle.map(|fault| step_name(config, fault.step)).collect();
+    let ineffective = end.faults.iter().filter(|fault| fault.hits == 0);
+    let mut names: Vec<_> = ineffective.map(|fault| step_name(config, fault.step)).collect();
     names.dedup();
     names
 }
 
-/// Whether a fault has waited for an earlier step until no client was left to notice it.
+/// Returns whether a fault waited for an earlier step until after the load had ended.
 fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> bool {
     let has_waited = !matches!(config.steps[fault.step as usize].when, When::At(_));
     has_waited && !config.groups.is_empty() && end.load_ended_at.is_some_and(|ended| fault.from >= ended)
@@ -31,43 +31,44 @@ fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> b
 pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let late: Vec<_> = end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)).collect();
     let first = step_words(config, late.first()?.step);
-    let all = pluralize(end.faults.len(), "fault");
+    let total = pluralize(end.faults.len(), "fault");
     let remedy = match config.after_recovery {
         Some(_) => "raise `duration.at_most`",
         None => r#""duration": { "after_recovery": "1s", "at_most": "1h" } keeps the load going"#,
     };
     let text = format!(
-        "{} of {all} began after the load had ended, first of `{first}`, which waits for an earlier step; {remedy}",
+        "{} of {total} began after the load had ended, first of `{first}`, which waits for an earlier step; {remedy}",
         with_commas(late.len() as u64)
     );
     Some(Notice::new(NoticeKind::Untested, text))
 }
 
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
-    let idle = || end.faults.iter().filter(|fault| fault.hits == 0 && !is_after_the_load(config, end, fault));
-    let are_few = 2 * idle().count() < end.faults.len() && !idle().any(|fault| is_named(config, fault.step));
+    let ineffective = || end.faults.iter().filter(|fault| fault.hits == 0 && !is_after_the_load(config, end, fault));
+    let are_few =
+        2 * ineffective().count() < end.faults.len() && !ineffective().any(|fault| is_named(config, fault.step));
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
     let step_of = |fault: &FaultResult| config.first_turn(fault.step) as usize;
     // For each step, how many of its repetitions or turns had no effect, and how many there were.
-    let mut times = vec![(0, 0); config.steps.len()];
-    for fault in idle() {
-        times[step_of(fault)].0 += 1;
+    let mut counts = vec![(0, 0); config.steps.len()];
+    for fault in ineffective() {
+        counts[step_of(fault)].0 += 1;
     }
     for fault in &end.faults {
-        times[step_of(fault)].1 += 1;
+        counts[step_of(fault)].1 += 1;
     }
 
     let mut names = Vec::new();
-    for fault in idle() {
+    for fault in ineffective() {
         // Taking the counts names each step only once.
-        match std::mem::take(&mut times[step_of(fault)]) {
+        match std::mem::take(&mut counts[step_of(fault)]) {
             (0, _) => {}
-            (idle, all) if idle == all => names.push(step_words(config, fault.step)),
-            (idle, all) => names.push(format!(
+            (ineffective, total) if ineffective == total => names.push(step_words(config, fault.step)),
+            (ineffective, total) => names.push(format!(
                 "{} ({} of {} times)",
                 step_words(config, fault.step),
-                with_commas(idle),
-                with_commas(all)
+                with_commas(ineffective),
+                with_commas(total)
             )),
         }
     }
@@ -77,19 +78,19 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     }
     let mut text =
         format!("faults that had no effect: {}", truncated_list(names.iter().map(String::as_str), NAMED_MAX));
-    if let Some(reason) = idle().find_map(|fault| reason_for_idle_skew(config, fault)) {
+    if let Some(reason) = ineffective().find_map(|fault| reason_for_idle_skew(config, fault)) {
         text += &format!("; {reason}");
     }
     Some(Notice::new(kind, text))
 }
 
-/// Whether the user has named a step. A drawn fault has a name too, but no window.
+/// Returns whether the user named a step. A random fault also has a name, but no window.
 fn is_named(config: &RunConfig, step: u32) -> bool {
     config.steps[step as usize].name.is_some()
         && config.windows.iter().any(|window| window.span == WindowSpan::Step(step))
 }
 
-/// Says which clocks order the writes, if the fault skews only others.
+/// Explains which clocks order the writes, if the fault skews only other clocks.
 fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'static str> {
     let Action::Fault(Fault::Skew { nodes, clients, .. }) = &config.steps[fault.step as usize].action else {
         return None;
@@ -107,13 +108,13 @@ fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'sta
     }
 }
 
-/// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a
-/// deliberate control.
-pub(crate) fn have_effect_elsewhere(settings: &[Setting], idle: &[BTreeSet<String>]) -> bool {
-    for (setting, idle_steps) in settings.iter().zip(idle) {
-        for name in idle_steps {
+/// Returns whether each fault that is `ineffective` in one setting had an effect in all runs of another. The first
+/// setting is then a deliberate control.
+pub(crate) fn have_effect_elsewhere(settings: &[Setting], ineffective: &[BTreeSet<String>]) -> bool {
+    for (setting, steps) in settings.iter().zip(ineffective) {
+        for name in steps {
             let Some(kind) = kind_of(setting, name) else { return false };
-            let mut others = settings.iter().zip(idle).filter(|(_, idle_there)| !idle_there.contains(name));
+            let mut others = settings.iter().zip(ineffective).filter(|(_, other_steps)| !other_steps.contains(name));
             if !others.any(|(other, _)| kind_of(other, name) == Some(kind)) {
                 return false;
             }
@@ -124,6 +125,7 @@ pub(crate) fn have_effect_elsewhere(settings: &[Setting], idle: &[BTreeSet<Strin
 
 fn kind_of(setting: &Setting, name: &str) -> Option<Discriminant<crate::scenario::spec::Action>> {
     let mut steps = setting.spec.script.iter().enumerate();
-    let found = steps.find(|(at, step)| step.name.as_ref().map_or(format!("step-{at}"), ToString::to_string) == name);
+    let found =
+        steps.find(|(index, step)| step.name.as_ref().map_or(format!("step-{index}"), ToString::to_string) == name);
     found.map(|(_, step)| discriminant(&step.action))
 }

@@ -1,11 +1,12 @@
-//! How the kinds of notices are stored, and which notices count as the same.
+//! Encodes the kinds and subjects of notices, and groups equivalent notices.
 
 use std::collections::BTreeMap;
 
 pub(crate) use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds, NoticeSeverity, NoticeSubject};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 
-/// A key that is equal for notices that differ only in their numbers, or in the faults or windows that they list.
+/// Returns a key that is equal for notices that differ only in their numbers, or in the faults or windows that they
+/// list.
 pub(crate) fn topic(notice: &Notice) -> String {
     if let Some(resource) = busy_resource(notice) {
         let is_overall = notice.kind == NoticeKind::Saturated;
@@ -18,7 +19,7 @@ pub(crate) fn topic(notice: &Notice) -> String {
     }
 }
 
-/// The resource that a notice reports as saturated or nearly saturated.
+/// Returns the resource that a notice reports as saturated or nearly saturated.
 pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
     match notice.subject.as_ref()? {
         NoticeSubject::BusyResource(resource) | NoticeSubject::SaturatedResource { resource, .. } => Some(resource),
@@ -26,7 +27,7 @@ pub(crate) fn busy_resource(notice: &Notice) -> Option<&str> {
     }
 }
 
-/// The windows that a notice of saturation names; `None` for other notices.
+/// Returns the windows named by a saturation notice, or `None` for other notices.
 pub(crate) fn saturated_windows(notice: &Notice) -> Option<&[String]> {
     match notice.subject.as_ref()? {
         NoticeSubject::SaturatedResource { windows, .. } => Some(windows),
@@ -34,7 +35,7 @@ pub(crate) fn saturated_windows(notice: &Notice) -> Option<&[String]> {
     }
 }
 
-/// The key under which files list the notices with a subject: its name, and its fields after colons.
+/// Returns the key under which files list the notices with this subject: its name and fields, separated by colons.
 fn subject_key(subject: &NoticeSubject) -> String {
     match subject {
         NoticeSubject::BusyResource(resource) => format!("busy_resource:{resource}"),
@@ -90,18 +91,19 @@ const KEYS: [(NoticeKind, &str); 17] = [
     (NoticeKind::ForgottenSessions, "forgotten_sessions"),
 ];
 
-/// The notices of each kind and subject. A kind that only a later version knows is read as [`NoticeKind::Other`].
+/// Encodes the notices by kind and by subject. A kind from a later version is decoded as [`NoticeKind::Other`].
 impl Encoded for NoticeKinds {
     fn encode(&self) -> Json {
-        let of_kind = |(kind, key): (NoticeKind, &'static str)| {
-            let notices: Vec<_> = self.iter().filter(|(_, listed)| *listed == kind).map(|(text, _)| text).collect();
+        let kind_entry = |(kind, key): (NoticeKind, &'static str)| {
+            let notices: Vec<_> =
+                self.iter().filter(|(_, notice_kind)| *notice_kind == kind).map(|(text, _)| text).collect();
             (!notices.as_slice().is_empty()).then_some((key, notices))
         };
         let mut by_subject = BTreeMap::<String, Vec<&str>>::new();
         for (text, subject) in self.subjects() {
             by_subject.entry(subject_key(subject)).or_default().push(text);
         }
-        let by_kind = KEYS.into_iter().filter_map(of_kind).map(|(key, notices)| (key.to_string(), notices));
+        let by_kind = KEYS.into_iter().filter_map(kind_entry).map(|(key, notices)| (key.to_string(), notices));
         by_kind.chain(by_subject).collect()
     }
 
@@ -139,9 +141,9 @@ mod tests {
 
     #[test]
     fn a_topic_ignores_numbers_and_the_names_of_faults() {
-        let of = |kind, text: &str| topic(&Notice::new(kind, text.into()));
-        assert_eq!(of(NoticeKind::IneffectiveFaults, "a crash"), of(NoticeKind::IneffectiveFaults, "two cuts"));
-        assert_eq!(of(NoticeKind::Other, "web waited 1,200.5 ms"), of(NoticeKind::Other, "web waited 7 ms"));
-        assert_ne!(of(NoticeKind::Other, "web waited 7 ms"), of(NoticeKind::Other, "batch waited 7 ms"));
+        let key = |kind, text: &str| topic(&Notice::new(kind, text.into()));
+        assert_eq!(key(NoticeKind::IneffectiveFaults, "a crash"), key(NoticeKind::IneffectiveFaults, "two cuts"));
+        assert_eq!(key(NoticeKind::Other, "web waited 1,200.5 ms"), key(NoticeKind::Other, "web waited 7 ms"));
+        assert_ne!(key(NoticeKind::Other, "web waited 7 ms"), key(NoticeKind::Other, "batch waited 7 ms"));
     }
 }

@@ -1,4 +1,4 @@
-//! Notices about overload, predicted before a run or measured after it, and about what the measurements hide.
+//! Notices about overload, predicted before a run or measured after it, and about misleading measurements.
 
 use crate::campaign::runs::names::is_unnamed;
 
@@ -14,10 +14,10 @@ use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
 use crate::workload::config::{Arrival, GroupConfig, KeyChoice, OperationKind};
 
-/// The utilization from which a disk or a link makes requests wait long.
+/// The utilization at which a disk or a link starts to cause long waits.
 pub(crate) const STRAINED: f64 = 0.8;
 
-/// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
+/// The utilization at which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
 /// times to reach its steady state: 1/(1 − √ρ)².
 pub(crate) const SATURATED: f64 = 0.95;
 
@@ -29,22 +29,22 @@ pub(crate) const RESOURCES: [(Metric, &str); 4] = [
     (Metric::AdmissionUtilization, "coordinator"),
 ];
 
-/// What a utilization of at least [`STRAINED`] means for a resource of [`RESOURCES`]. It names no remedy, as that depends
-/// on the cause: more nodes do nothing for a hot key, and more workers nothing for a disk's throughput.
-pub(crate) fn saturation(resource: &str, share: f64) -> String {
-    format!("the {resource} is {}saturated", if share < SATURATED { "nearly " } else { "" })
+/// Describes one of the [`RESOURCES`] with a utilization of at least [`HIGH_UTILIZATION`]. Suggests no remedy, as that
+/// depends on the cause: more nodes do not help with a hot key, nor more workers with a disk's throughput.
+pub(crate) fn saturation(resource: &str, utilization: f64) -> String {
+    format!("the {resource} is {}saturated", if utilization < SATURATED { "nearly " } else { "" })
 }
 
-/// The subject of a notice about a resource with this utilization.
-pub(crate) fn utilization_subject(resource: &str, share: f64, windows: Vec<String>) -> NoticeSubject {
-    if share < SATURATED {
+/// Returns the subject of a notice about a resource with this utilization.
+pub(crate) fn utilization_subject(resource: &str, utilization: f64, windows: Vec<String>) -> NoticeSubject {
+    if utilization < SATURATED {
         NoticeSubject::BusyResource(resource.into())
     } else {
         NoticeSubject::SaturatedResource { resource: resource.into(), windows }
     }
 }
 
-/// Names windows in a sentence: `in windows backup, power`. The window `during` stands for faults without a name.
+/// Formats windows for a message, such as `in windows backup, power`. The window `during` represents unnamed faults.
 pub(crate) fn in_windows(windows: &[String]) -> String {
     let named: Vec<_> = windows.iter().map(String::as_str).filter(|name| *name != DURING).collect();
     let mut phrases = Vec::new();
@@ -67,15 +67,16 @@ const BRIEF: Span = Span::from_secs(1);
 /// A latency counts as a stall if it exceeds this many typical cycles of a closed-loop session.
 const STALL_CYCLES: f64 = 10.0;
 
-/// The notices after a run: overloaded resources, stalls that closed-loop clients hide, and idle client groups.
+/// Returns the notices for a finished run, such as overloaded resources, stalls that closed-loop clients hide, and idle
+/// client groups.
 pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
     let disk = strained(config, measured, "disk", |scope| {
-        let (node, share) = measured.busiest_storage(scope)?;
-        Some((format!("the disk of {}", config.node_names[node.index()]), share))
+        let (node, utilization) = measured.busiest_storage(scope)?;
+        Some((format!("the disk of {}", config.node_names[node.index()]), utilization))
     });
     let cpu = strained(config, measured, "CPU", |scope| {
-        let (node, share) = measured.busiest_cpu(scope)?;
-        Some((format!("the CPU of {}", config.node_names[node.index()]), share))
+        let (node, utilization) = measured.busiest_cpu(scope)?;
+        Some((format!("the CPU of {}", config.node_names[node.index()]), utilization))
     });
     let link = strained(config, measured, "link", |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
@@ -96,47 +97,47 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
         .collect()
 }
 
-/// The busiest instance of a resource in a window, and the share of the time in which it was in use.
+/// The busiest instance of a resource in a window, and its utilization.
 struct Strain {
     window: u32,
     instance: String,
     share: f64,
 }
 
-/// A notice if a resource was too busy over the whole run, or in its worst window if that says more. It then also
-/// names the other windows in which the resource was too busy.
+/// Returns a notice if a resource was too busy over the whole run, or in its worst window if that is more informative.
+/// In that case the notice also names the other windows in which the resource was too busy.
 fn strained(
     config: &RunConfig,
     measured: &Measured,
     resource: &str,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
 ) -> Option<Notice> {
-    let strain_in = |window| {
-        let (instance, share) = busiest(&Scope { window, ..Scope::default() })?;
-        (share >= STRAINED).then_some(Strain { window, instance, share })
+    let usage_in = |window| {
+        let (instance, utilization) = busiest(&Scope { window, ..Scope::default() })?;
+        (utilization >= STRAINED).then_some(Strain { window, instance, share: utilization })
     };
     let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
-    let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
-    let mut strains: Vec<_> = lasting.filter_map(|(_, number)| strain_in(number)).collect();
-    let overall = strain_in(0);
-    let is_strained_overall = overall.is_some();
+    let long_windows = windows.filter(|(_, index)| measured.length_of(*index) >= BRIEF);
+    let mut usages: Vec<_> = long_windows.filter_map(|(_, index)| usage_in(index)).collect();
+    let overall = usage_in(0);
+    let is_busy_overall = overall.is_some();
     // If the resource is busy throughout, only saturated windows stand out.
-    let threshold = if is_strained_overall { SATURATED } else { STRAINED };
-    let busy_windows = busy_window_names(config, &strains, threshold);
+    let threshold = if is_busy_overall { SATURATED } else { STRAINED };
+    let busy_windows = busy_window_names(config, &usages, threshold);
 
     // A window in which clients noticed nothing must not hide one in which they did.
-    let hurts_clients = |strain: &Strain| strain.share >= threshold && !is_unnoticed(config, measured, strain.window);
-    if strains.iter().any(hurts_clients) {
-        strains.retain(hurts_clients);
+    let hurts_clients = |usage: &Strain| usage.share >= threshold && !is_unnoticed(config, measured, usage.window);
+    if usages.iter().any(hurts_clients) {
+        usages.retain(hurts_clients);
     }
-    let worst = strains.into_iter().max_by(|a, b| a.share.total_cmp(&b.share));
-    let Strain { window, instance, share } = match (overall, worst) {
+    let worst = usages.into_iter().max_by(|a, b| a.share.total_cmp(&b.share));
+    let Strain { window, instance, share: utilization } = match (overall, worst) {
         (Some(overall), Some(worst)) if overall.share < SATURATED && worst.share >= SATURATED => worst,
         (Some(overall), _) => overall,
         (None, worst) => worst?,
     };
 
-    let mut text = format!("{instance} was in use {} of the time", whole_percent(share));
+    let mut text = format!("{instance} was in use {} of the time", whole_percent(utilization));
     let mut windows = Vec::new();
     if window != 0 {
         let name = window_name(config, window);
@@ -144,16 +145,16 @@ fn strained(
         text += &format!(" {}", in_windows(&windows));
         windows.extend(busy_windows.into_iter().filter(|other| other != name));
     }
-    if !is_strained_overall && is_unnoticed(config, measured, window) {
+    if !is_busy_overall && is_unnoticed(config, measured, window) {
         return Some(Notice::new(NoticeKind::Unnoticed, format!("{text}: clients were not slower then")));
     }
 
-    text += &format!(": {}", saturation(resource, share));
+    text += &format!(": {}", saturation(resource, utilization));
     if windows.len() > 1 {
         text += &format!("; also over {} {}", whole_percent(threshold), in_windows(&windows[1..]));
     }
-    let kind = if is_strained_overall { NoticeKind::Saturated } else { NoticeKind::Other };
-    Some(Notice::new(kind, text).with_subject(utilization_subject(resource, share, windows)))
+    let kind = if is_busy_overall { NoticeKind::Saturated } else { NoticeKind::Other };
+    Some(Notice::new(kind, text).with_subject(utilization_subject(resource, utilization, windows)))
 }
 
 fn window_name(config: &RunConfig, window: u32) -> &str {
@@ -161,10 +162,10 @@ fn window_name(config: &RunConfig, window: u32) -> &str {
     if is_unnamed(name) { DURING } else { name }
 }
 
-/// The distinct names of the windows with a utilization of at least `threshold`. `during` is omitted if a fault's own
-/// window is more specific, and `recovery` if `after` includes it.
-fn busy_window_names(config: &RunConfig, strains: &[Strain], threshold: f64) -> Vec<String> {
-    let busy: Vec<_> = strains.iter().filter(|strain| strain.share >= threshold).map(|strain| strain.window).collect();
+/// Returns the distinct names of the windows with a utilization of at least `threshold`. Omits `during` if a fault's
+/// own window is more specific, and `recovery` if `after` includes it.
+fn busy_window_names(config: &RunConfig, usages: &[Strain], threshold: f64) -> Vec<String> {
+    let busy: Vec<_> = usages.iter().filter(|usage| usage.share >= threshold).map(|usage| usage.window).collect();
     let spans: Vec<_> = busy.iter().map(|window| config.windows[*window as usize].span).collect();
     let mut names = Vec::new();
     for (window, span) in busy.into_iter().zip(&spans) {
@@ -181,29 +182,33 @@ fn busy_window_names(config: &RunConfig, strains: &[Strain], threshold: f64) -> 
     names
 }
 
-/// Whether the clients of a window fared as before the faults, as when only a transfer waits for a disk.
+/// Returns whether clients did as well in a window as before the faults, for example when only a transfer waits for a
+/// disk.
 fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
     const SLOWER: f64 = 1.5;
-    let of = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
-    let mean = |window| of(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
-    let before =
-        config.windows.iter().position(|window| window.span == WindowSpan::Before).filter(|at| *at as u32 != window);
-    let means = mean(window).zip(before.and_then(|at| mean(at as u32)));
-    of(Metric::Success(MetricOp::Ops), window) == Some(1.0)
+    let value = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
+    let mean = |window| value(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
+    let before = config
+        .windows
+        .iter()
+        .position(|window| window.span == WindowSpan::Before)
+        .filter(|index| *index as u32 != window);
+    let means = mean(window).zip(before.and_then(|index| mean(index as u32)));
+    value(Metric::Success(MetricOp::Ops), window) == Some(1.0)
         && means.is_some_and(|(mean, before)| mean < SLOWER * before)
 }
 
-/// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands
-/// for. A higher limit is no sure remedy, since the limit may be what protects the disks.
+/// Returns a notice if requests hit their coordinator's admission limit, or would hit it at the full load that a
+/// sampled run represents. Raising the limit is not a sure remedy, since the limit may be what protects the disks.
 fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause =
         format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", with_commas(limit.into()));
     if !measured.has_full_load() {
         let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
-        let mut shares =
+        let mut utilizations =
             windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
-        let is_full = shares.any(|(_, share)| share >= STRAINED);
+        let is_full = utilizations.any(|(_, utilization)| utilization >= STRAINED);
         return is_full.then(|| {
             format!("at the full load requests would wait for admission or be refused, which a sample does not show: {cause}")
         });
@@ -211,7 +216,7 @@ fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> 
     let stats = measured.stats(&Scope::default());
     let wait = measured.value(&Metric::AdmissionWaitMean, &Scope::default()).number();
     let wait = wait.map_or_else(String::new, |ms| format!(", {ms:.1} ms on average"));
-    let what = match (stats.admission_waited, stats.admission_refused) {
+    let effect = match (stats.admission_waited, stats.admission_refused) {
         (0, 0) => return None,
         (0, refused) => format!("admission was refused to {}", pluralize(refused, "request")),
         (waited, 0) => format!("{} waited for admission{wait}", pluralize(waited, "request")),
@@ -221,10 +226,10 @@ fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> 
             with_commas(refused)
         ),
     };
-    Some(format!("{what}: {cause}"))
+    Some(format!("{effect}: {cause}"))
 }
 
-/// A notice for each client group that began no operation, since properties hold trivially for such a group.
+/// Returns a notice for each client group that started no operation, since properties hold trivially for such a group.
 fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
     let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
     let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
@@ -234,18 +239,18 @@ fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = 
     })
 }
 
-/// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.
-/// A longer timeout is no sure remedy: requests then wait for a slow replica until they fail.
+/// Returns a notice if replicas that are merely busy miss the peer timeout, so that requests to stand-ins add to the
+/// load. A longer timeout is not a sure remedy: requests then wait for a slow replica until they fail.
 fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
-    let all = Scope::default();
-    let stats = measured.stats(&all);
-    let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
-    let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
-    let is_worth_a_notice = config.node.coordination.peer_timeout.is_some() && is_strained && share >= 0.01;
+    let whole_run = Scope::default();
+    let stats = measured.stats(&whole_run);
+    let extra_per_request = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
+    let is_busy = measured.busiest_storage(&whole_run).is_some_and(|(_, busy)| busy >= STRAINED);
+    let is_worth_a_notice = config.node.coordination.peer_timeout.is_some() && is_busy && extra_per_request >= 0.01;
     if !is_worth_a_notice {
         return None;
     }
-    Some(match measured.value(&Metric::StandInsFraction, &all).number() {
+    Some(match measured.value(&Metric::StandInsFraction, &whole_run).number() {
         Some(fraction) if fraction > 0.0 => {
             format!(
                 "busy replicas were late, and stand-ins added to the load in {} of the requests",
@@ -253,22 +258,26 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
             )
         }
         _ => {
-            format!("busy replicas were late, so {:.0} further nodes per 100 requests added to the load", 100.0 * share)
+            format!(
+                "busy replicas were late, so {:.0} further nodes per 100 requests added to the load",
+                100.0 * extra_per_request
+            )
         }
     })
 }
 
-/// Coordinated omission: a closed session sends nothing while it waits, so a stall has too few samples to show in a percentile.
+/// Detects coordinated omission: a closed-loop session sends nothing while it waits, so a stall has too few samples to
+/// show in a percentile.
 fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     let Arrival::Closed { think } = &group.arrival else { return None };
     let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
     let cycle = think.mean() + latency.quantile(0.5) as f64;
     let stall = (STALL_CYCLES * cycle) as u64;
-    let stalled = latency.histogram().cells().filter(|(least, ..)| *least > stall && cycle > 0.0);
-    let omitted: f64 = stalled.map(|(least, _, count)| count as f64 * (least as f64 / cycle - 1.0)).sum();
-    let share = omitted / (omitted + latency.count() as f64);
-    // Require twice the share that lies above the percentile, so that open-loop clients would surely show the stall.
-    let hides = |(q, _): &(f64, &str)| share >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
+    let stalled = latency.histogram().cells().filter(|(lower_edge, ..)| *lower_edge > stall && cycle > 0.0);
+    let omitted: f64 = stalled.map(|(lower_edge, _, count)| count as f64 * (lower_edge as f64 / cycle - 1.0)).sum();
+    let omitted_fraction = omitted / (omitted + latency.count() as f64);
+    // Require twice the fraction that lies above the percentile, so that open-loop clients would surely show the stall.
+    let hides = |(q, _): &(f64, &str)| omitted_fraction >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
         "closed clients {} sent nothing while they waited up to {:.0} ms, so their {percentile} lacks about {omitted:.0} slow \
@@ -278,8 +287,8 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     ))
 }
 
-/// A client of a trace is one sequential session. If it stands for a whole service, its rows queue in an idle cluster, or
-/// behind each slow one.
+/// Returns a notice if trace rows queued for their session. A client of a trace is one sequential session, so if it
+/// represents a whole service, its rows queue even in an idle cluster, or behind each slow row.
 fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     // A short trace is a script, whose rows may be meant to wait.
     const ROWS_MIN: usize = 100;
@@ -300,8 +309,8 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     ))
 }
 
-pub(crate) fn whole_percent(share: f64) -> String {
-    format!("{:.0}%", 100.0 * share)
+pub(crate) fn whole_percent(fraction: f64) -> String {
+    format!("{:.0}%", 100.0 * fraction)
 }
 
 /// A pool of a node's storage workers, which serves reads, writes or both.
@@ -329,7 +338,7 @@ impl Pool {
         }
     }
 
-    /// Names the scenario field that sets the number of workers, with its value.
+    /// Formats the scenario field that sets the number of workers, with its value.
     fn field(&self, storage: &Storage) -> String {
         let field = if self.serves[0] || storage.workers == Some(self.workers) { "workers" } else { "write_workers" };
         let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
@@ -337,22 +346,22 @@ impl Pool {
     }
 }
 
-/// Predicts overload: a notice if open-loop clients need most or all of the disk time of the busiest pool in the worst
-/// phase of the run.
+/// Predicts overload. Returns a notice if open-loop clients need most or all of the busiest pool's disk time in the
+/// worst phase of the run.
 pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     let storage = &config.node.storage;
-    // Requests served from memory use no disk, and their share is not known before the run.
+    // Requests served from memory use no disk, and their fraction is not known before the run.
     let pools = Pool::all_of(config);
     if pools.is_empty() || storage.cache.is_some() || storage.buffer.is_some() {
         return None;
     }
     let phases = phases(config);
     let longest = phases.iter().map(|phase| phase.lasts).max()?;
-    let lasting = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
-    let shares =
-        lasting.flat_map(|phase| pools.iter().map(move |pool| (utilization(config, phase, pool), phase, pool)));
-    let strained = shares.filter(|(share, ..)| *share >= STRAINED && share.is_finite());
-    let (share, phase, pool) = strained.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
+    let long_phases = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
+    let loads =
+        long_phases.flat_map(|phase| pools.iter().map(move |pool| (utilization(config, phase, pool), phase, pool)));
+    let high_loads = loads.filter(|(load, ..)| *load >= STRAINED && load.is_finite());
+    let (load, phase, pool) = high_loads.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
     let offered: f64 = phase.rates.iter().sum();
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
         && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
@@ -365,14 +374,14 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     Some(format!(
         "{}the load alone takes {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
         when(config, phase),
-        whole_percent(share),
+        whole_percent(load),
         pool.name(),
-        offered / share,
+        offered / load,
         if calls_stand_ins { ", and hinted writes add to it" } else { "" },
     ))
 }
 
-/// The share of a pool's time that the offered load of a phase needs.
+/// Returns the fraction of a pool's time that the offered load of a phase needs.
 fn utilization(config: &RunConfig, phase: &Phase, pool: &Pool) -> f64 {
     let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
     let needed: f64 = open.map(|(group, rate)| rate * disk_time(config, group, phase, pool)).sum();
@@ -380,7 +389,7 @@ fn utilization(config: &RunConfig, phase: &Phase, pool: &Pool) -> f64 {
     needed / (nodes * f64::from(pool.workers))
 }
 
-/// The words that say when a phase applies; empty for the start of a healthy run.
+/// Returns a message prefix that says when a phase applies; empty for the start of a healthy run.
 fn when(config: &RunConfig, phase: &Phase) -> String {
     let from = if phase.from == SimTime::ZERO { String::new() } else { format!("from {}, ", Span(phase.from.0)) };
     match phase.down[..] {
@@ -390,7 +399,7 @@ fn when(config: &RunConfig, phase: &Phase) -> String {
     }
 }
 
-/// The mean seconds of a pool's time that an operation takes, summed over its running replicas.
+/// Returns the mean seconds of a pool's time that an operation takes, summed over its running replicas.
 fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool) -> f64 {
     let storage = &config.node.storage;
     let transfer = storage.transfer_ns(group.value_size.mean());
@@ -406,20 +415,20 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool
         Quorum::Sloppy => n.min(up),
         Quorum::Strict => (n * up / (up + phase.down.len() as f64)).min(up),
     };
-    let asked = match config.node.reads.ask {
+    let read_fanout = match config.node.reads.ask {
         Fanout::All => profile.n,
         Fanout::Needed => profile.r,
         Fanout::AtLeast(count) => count.max(profile.r),
     };
     let [reads, writes] = pool.serves.map(f64::from);
-    let read = reads * read * reached.min(asked.into());
+    let read = reads * read * reached.min(read_fanout.into());
     let write = writes * write * reached;
-    let of_one = |kind| match kind {
+    let operation_time = |kind| match kind {
         OperationKind::Get => read,
         OperationKind::Put | OperationKind::Delete => write,
         OperationKind::Update | OperationKind::Remove | OperationKind::WriteThenRead => read + write,
     };
-    group.operations_of_arrival().map(|(kind, count)| count * of_one(kind)).sum()
+    group.operations_of_arrival().map(|(kind, count)| count * operation_time(kind)).sum()
 }
 
 #[cfg(test)]
@@ -445,10 +454,10 @@ mod tests {
 
     #[test]
     fn offered_load_is_compared_with_disk_capacity() {
-        // Three replicas take 1 or 2 ms each: 4.5 ms of 6 s a second.
+        // Three replicas take 1 or 2 ms each, so an operation uses 4.5 ms of the 6 s of disk time available per second.
         assert_eq!(overload(&config(1_000)), None, "75%");
-        let said = overload(&config(2_000)).expect("150%");
-        assert!(said.contains("150% of the disks (2000 of 1333 ops/s)"), "{said}");
+        let notice = overload(&config(2_000)).expect("150%");
+        assert!(notice.contains("150% of the disks (2000 of 1333 ops/s)"), "{notice}");
     }
 
     #[test]
@@ -458,12 +467,12 @@ mod tests {
             let config = config(rate);
             let run = simulate(&config, 0, &Default::default(), true);
             let (_, busy) =
-                run.measured.as_ref().and_then(|all| all.busiest_storage(&Scope::default())).expect("disks");
+                run.measured.as_ref().and_then(|measured| measured.busiest_storage(&Scope::default())).expect("disks");
             (busy, run.end.notices.iter().any(|notice| notice.contains("was in use")))
         };
-        let (busy, is_said) = run(400);
-        assert!((0.3..0.5).contains(&busy) && !is_said, "30% in the mean of the nodes: {busy}");
-        let (busy, is_said) = run(2_000);
-        assert!(busy > 0.99 && is_said, "{busy}");
+        let (busy, has_notice) = run(400);
+        assert!((0.3..0.5).contains(&busy) && !has_notice, "30% in the mean of the nodes: {busy}");
+        let (busy, has_notice) = run(2_000);
+        assert!(busy > 0.99 && has_notice, "{busy}");
     }
 }

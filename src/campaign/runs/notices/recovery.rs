@@ -1,4 +1,4 @@
-//! Whether a run was long enough for the cluster to recover from its faults.
+//! Checks whether a run was long enough for the cluster to recover from its faults.
 
 use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
@@ -8,9 +8,9 @@ use crate::measure::judged::MIN_SETTLE;
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::Flush;
 
-/// The name of a fault or membership change from which the cluster had not recovered when the load ended: it was still
-/// active, its hints or transfers were pending, or clients had hardly begun to read the stale copies that it left.
-/// Faults that are meant to be permanent are ignored.
+/// Returns the name of a fault or membership change from which the cluster had not recovered when the load ended: it
+/// was still active, its hints or transfers were pending, or clients had barely started to read the stale copies that
+/// it left. Faults that are meant to be permanent are ignored.
 pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let end = measured.end();
     let load_ends = end.load_ended_at?;
@@ -20,23 +20,23 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
     if config.after_recovery.is_some() && end.load_ended_at < config.duration {
         return None;
     }
-    let is_on = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
+    let outlasts_load = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
 
     let faults: Vec<_> = end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0).collect();
     for fault in &faults {
         let is_meant_to_end = fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
-        if is_meant_to_end && is_on(fault.to) {
+        if is_meant_to_end && outlasts_load(fault.to) {
             return Some(step_name(config, fault.step));
         }
     }
     for change in end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step)) {
-        if change.from < load_ends && is_on(change.to) {
+        if change.from < load_ends && outlasts_load(change.to) {
             return Some(step_name(config, change.step));
         }
     }
 
     let lagging = if config.after_recovery.is_some() {
-        end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step)
+        end.recoveries.iter().find(|recovery| outlasts_load(recovery.to)).map(|recovery| recovery.step)
     } else {
         step_with_pending_hints(measured, &faults, load_ends).or_else(|| hardly_read_since(measured, load_ends))
     };
@@ -45,48 +45,48 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
 
 fn step_with_pending_hints(measured: &Measured, faults: &[&FaultResult], load_ends: SimTime) -> Option<u32> {
     // Hints may be for a node that stays down, or for one that was only slow long after the fault.
-    let (last, over) =
+    let (last, fault_end) =
         faults.iter().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
-    let after = |to: SimTime| over < to && to <= load_ends;
-    let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
-    let was_whole = matches!(measured.sync_time_after(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
+    let is_after_fault = |to: SimTime| fault_end < to && to <= load_ends;
+    let were_delivered = measured.timeline().iter().any(|row| is_after_fault(row.to) && row.hints_pending == 0);
+    let was_in_sync = matches!(measured.sync_time_after(last), Some(MetricValue::Number(ms)) if fault_end.as_ms() + ms < load_ends.as_ms());
     let are_pending = measured.stats(&Scope::default()).hints_held > 0;
-    if last.to.is_some() && are_pending && !were_delivered && !was_whole { Some(last.step) } else { None }
+    if last.to.is_some() && are_pending && !were_delivered && !was_in_sync { Some(last.step) } else { None }
 }
 
-/// A fault whose copies were still missing when the load ended, if reads can be stale and the load went on for less than
-/// half as long as the fault had lasted. Most of its stale reads are then still to come.
+/// Returns the step of a fault whose copies were still missing when the load ended, if some reads were stale and the
+/// load continued for less than half of the fault's duration. Most of its stale reads are then still to come.
 fn hardly_read_since(measured: &Measured, load_ends: SimTime) -> Option<u32> {
-    let stale_share = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
-    if stale_share == 0.0 {
+    let stale_fraction = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
+    if stale_fraction == 0.0 {
         return None;
     }
     for fault in &measured.end().faults {
-        let Some(over) = fault.to.filter(|over| fault.hits > 0 && *over < load_ends) else { continue };
-        let load_since = load_ends.since(over).as_ms();
+        let Some(fault_end) = fault.to.filter(|fault_end| fault.hits > 0 && *fault_end < load_ends) else { continue };
+        let load_since = load_ends.since(fault_end).as_ms();
         let lacks_copies = match measured.sync_time_after(fault) {
-            Some(MetricValue::Number(took)) => took > load_since,
+            Some(MetricValue::Number(sync_ms)) => sync_ms > load_since,
             other => other == Some(MetricValue::Never),
         };
-        if lacks_copies && 2.0 * load_since < over.since(fault.from).as_ms() {
+        if lacks_copies && 2.0 * load_since < fault_end.since(fault.from).as_ms() {
             return Some(fault.step);
         }
     }
     None
 }
 
-/// The notice for a fault that outlasted the load.
+/// Formats the notice for a fault that outlasted the load.
 pub(crate) fn notice(fault: &str) -> String {
     let fault = if is_unnamed(fault) { "a fault".into() } else { format!("`{fault}`") };
     format!("the load ends before the cluster has recovered from {fault}")
 }
 
-/// Whether the run ended with copies still missing after a fault, while a mechanism that may restore them was still
-/// active.
+/// Returns whether the run ended with copies still missing after a fault, while a mechanism that may restore them was
+/// still active.
 pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
     let end = measured.end();
     let storage = &config.node.storage;
-    let Some(over) = fault.to else {
+    let Some(fault_end) = fault.to else {
         return false;
     };
     if measured.recovery_from(fault) != Some(MetricValue::Never) {
@@ -96,13 +96,13 @@ pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &Faul
     let has_active_fault = end.faults.iter().any(|other| other.to.is_none());
     let is_repairing = end.hints_pending > 0 || config.has_anti_entropy() || is_moving;
 
-    // A write may still be on its way, become a hint when it times out, or wait for the next flush.
+    // A write may still be in flight, become a hint when it times out, or wait for the next flush.
     let mut delay = MIN_SETTLE + config.longest_hint_delay();
-    let mut last_copy_at = over;
+    let mut last_copy_at = fault_end;
     if let Flush::Every(period) = storage.flush {
         let draining = measured.value(&Metric::HintsDrainTime, &Scope::default()).number().unwrap_or(0.0);
         delay = delay + period;
-        last_copy_at = (over + Span((draining * 1e6) as u64)).max(end.load_ended_at.unwrap_or(over));
+        last_copy_at = (fault_end + Span((draining * 1e6) as u64)).max(end.load_ended_at.unwrap_or(fault_end));
     }
     let has_queues = measured.judged().is_some_and(|judged| judged.has_backlog);
     is_repairing || has_active_fault || has_queues || end.ended_at < last_copy_at + delay

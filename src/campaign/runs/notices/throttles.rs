@@ -1,11 +1,12 @@
-//! Throttles that hardly act. A sender waits after a batch and not before it, so its work ends one batch too early.
+//! Warns about throttles that have little effect. A sender waits after a batch rather than before it, so it finishes
+//! one batch too early.
 
 use crate::cluster::config::RunConfig;
 use crate::measure::humanize::duration_ms;
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::stats::Stats;
 
-/// The share of the total time from which a single batch defeats the throttle.
+/// A single batch defeats the throttle if it takes more than this fraction of the total time.
 const SHARE: f64 = 0.25;
 
 /// Hints and anti-entropy send about a second's worth at a time. Only a single large value makes a batch this long.
@@ -13,9 +14,9 @@ const OVERSIZED_MS: f64 = 2_000.0;
 
 const VALUES: &str = "values are";
 
-/// A notice for each throttle where a single batch made up a large part of the work.
+/// Returns a notice for each throttle where a single batch made up a large part of the work.
 pub(crate) fn escaped(config: &RunConfig, measured: &Measured) -> Vec<String> {
-    // Skip runs whose keys stand for more data, since the simulator chose their batch sizes.
+    // Skip runs whose keys represent more data, since the simulator chose their batch sizes.
     if config.bulk.is_some() || !measured.has_full_load() {
         return Vec::new();
     }
@@ -25,23 +26,23 @@ pub(crate) fn escaped(config: &RunConfig, measured: &Measured) -> Vec<String> {
         let is_overfull = batch_ms / 1e3 * rate > 2.0 * config.node.transfer.batch as f64;
         notice("transfer", if is_overfull { VALUES } else { "`batch` is" }, batch_ms, time(Metric::MovementTime))
     });
-    let oversized = |of| Some(most(measured, of) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
+    let oversized = |counter| Some(most(measured, counter) / 1e6).filter(|ms| *ms > OVERSIZED_MS);
     let hints = oversized(|stats| stats.hints_charge_max)
         .and_then(|batch_ms| notice("hints", VALUES, batch_ms, time(Metric::HintsDrainTime)));
     let repair = oversized(|stats| stats.exchange_charge_max).and_then(|batch_ms| {
-        let whole_ms = 1e3 * most(measured, |stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
-        notice("anti_entropy", VALUES, batch_ms, whole_ms)
+        let total_ms = 1e3 * most(measured, |stats| stats.exchange_bytes) / config.node.anti_entropy?.throttle?;
+        notice("anti_entropy", VALUES, batch_ms, total_ms)
     });
     [transfer, hints, repair].into_iter().flatten().collect()
 }
 
-/// The greatest value of a counter on any node.
-fn most(measured: &Measured, of: fn(&Stats) -> u64) -> f64 {
-    measured.end().nodes.iter().map(of).max().unwrap_or(0) as f64
+/// Returns the maximum of a counter over all nodes.
+fn most(measured: &Measured, counter: fn(&Stats) -> u64) -> f64 {
+    measured.end().nodes.iter().map(counter).max().unwrap_or(0) as f64
 }
 
-fn notice(mechanism: &str, cause: &str, batch_ms: f64, whole_ms: f64) -> Option<String> {
-    if batch_ms > SHARE * whole_ms {
+fn notice(mechanism: &str, cause: &str, batch_ms: f64, total_ms: f64) -> Option<String> {
+    if batch_ms > SHARE * total_ms {
         Some(format!(
             "{cause} too large for `cluster.{mechanism}.throttle` to act: the first batch does not wait, so the data \
              arrives up to {} too early",

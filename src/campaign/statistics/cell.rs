@@ -1,11 +1,11 @@
-//! A cell is one number of one setting: a value, or the reason why there is none. Views lay cells out, and bounds and
-//! rankings judge them.
+//! Defines `Cell`, the value of one metric for one setting or the reason why it has none. Views display cells, and
+//! bounds and rankings evaluate them.
 
 use crate::measure::Metric;
 use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::Distribution;
 
-/// A smaller share of failures is not mentioned beside a latency.
+/// The minimum failure rate that is mentioned next to a latency.
 pub(crate) const FAILED_MIN: f64 = 0.01;
 
 /// A value with its interval, if it has one.
@@ -18,31 +18,31 @@ pub(crate) enum Statistic {
     Pooled,
 }
 
-/// Why a number has no value.
+/// The reason why a cell has no value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Gap {
-    /// The mechanism that it measures is off.
+    /// The mechanism that the metric measures is off.
     Off,
-    /// Nothing happened that it could measure, as for the age of stale reads where there was none.
+    /// Nothing happened that the metric could measure, such as the age of stale reads if no read was stale.
     NoEvent,
     NoData,
     TooFewSamples,
-    /// A time that had not ended with the run.
+    /// The duration had not ended when the run did.
     Never,
-    /// Failed operations reach a latency.
+    /// So many operations failed that the latency falls among them.
     Failures,
 }
 
-/// What a harm of zero means.
+/// The meaning of a harm whose value is zero.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Zero {
-    /// The configuration rules the harm out.
+    /// The configuration makes the harm impossible.
     Guaranteed,
-    /// It is possible, and none of these runs had it.
+    /// The harm is possible, but did not occur in this many runs.
     Unseen { runs: usize },
 }
 
-/// What is known of a time that had not ended with its runs. Only views use it: for a verdict the time is infinite.
+/// A duration that had not ended when its runs did. Only views use it: verdicts treat the duration as infinite.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Unfinished {
     pub lasted_ms: f64,
@@ -56,28 +56,28 @@ impl Unfinished {
     }
 }
 
-/// A number of one setting.
+/// The value of one metric for one setting, aggregated over its runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Cell {
     pub value: Result<f64, Gap>,
     pub statistic: Statistic,
     /// The confidence interval of a pooled value or a median, or the range of the seeds around a mean.
     pub interval: Option<(f64, f64)>,
-    /// The lowest and the highest value of a seed.
+    /// The lowest and the highest value of any seed.
     pub range: Option<(f64, f64)>,
     /// Whether a pooled value hides seeds that are far from it.
     pub are_seeds_apart: bool,
-    /// Of a latency: the share of operations that failed.
+    /// For a latency, the fraction of operations that failed.
     pub failed: f64,
-    /// That share, if it is large enough to mention and the value counts failures with the time that they took.
+    /// The failure rate, if it is large enough to mention and the value includes the time that failed operations took.
     pub includes_failed: Option<f64>,
-    /// Of a harm or a success rate: what it would mean if no operation had the harm.
+    /// For a harm or a success rate, what it would mean if no operation had the harm.
     pub if_zero: Option<Zero>,
     /// The runs that a mean or median omits because they had no such event, such as a recovery.
     pub runs_without: usize,
-    /// In the place of a time that had not ended: what it is at least, if the runs tell.
+    /// A lower bound for an unfinished duration, if the runs provide one.
     pub least: Option<f64>,
-    /// The runs in which a time had not ended, unless that is so in all.
+    /// The number of runs in which a duration was unfinished; 0 if it was unfinished in all of them.
     pub runs_unfinished: usize,
     pub unfinished: Option<Unfinished>,
 }
@@ -105,12 +105,12 @@ impl Cell {
         }
     }
 
-    /// A latency that failed operations reach, with their share.
-    pub fn failing(failed: f64) -> Cell {
-        Cell { failed, ..Cell::gap(Gap::Failures, Statistic::Pooled) }
+    /// Creates the cell for a latency that falls among failed operations.
+    pub fn failing(failure_rate: f64) -> Cell {
+        Cell { failed: failure_rate, ..Cell::gap(Gap::Failures, Statistic::Pooled) }
     }
 
-    /// The share of failed operations, if they reach this latency.
+    /// Returns the failure rate, if this latency falls among failed operations.
     pub fn failures(&self) -> Option<f64> {
         (self.value == Err(Gap::Failures)).then_some(self.failed)
     }
@@ -119,7 +119,8 @@ impl Cell {
         if self.value == Ok(0.0) { self.if_zero } else { None }
     }
 
-    /// The number by which cells are compared: zero where nothing happened, and infinite beyond all known values.
+    /// Returns the number by which cells are compared: zero if nothing happened, and infinite if beyond all known
+    /// values.
     pub fn size(&self) -> Option<f64> {
         match self.value {
             Ok(value) => Some(value),
@@ -129,9 +130,9 @@ impl Cell {
         }
     }
 
-    /// Its place in a ranking, the lowest first: known values, lower bounds, failures, and last what is unknown.
+    /// Returns a sort key for rankings, lowest first: known values, lower bounds, failures, and then unknown values.
     pub fn rank(&self, prefers_more: bool) -> (u8, f64) {
-        // Adding 0 takes the sign from -0, which would rank before 0.
+        // Adding 0 turns -0 into 0, since -0 would rank before it.
         let signed = |value: f64| if prefers_more { -value + 0.0 } else { value };
         match self.value {
             Ok(value) => (0, signed(value)),
@@ -146,48 +147,54 @@ impl Cell {
         Some((self.value.ok()?, self.interval))
     }
 
-    /// The share of failures from a success rate.
+    /// Converts a success rate into a failure rate.
     pub fn complement(self) -> Cell {
         let [interval, range] = [self.interval, self.range].map(|ends| ends.map(|(low, high)| (1.0 - high, 1.0 - low)));
-        Cell { value: self.value.map(|share| 1.0 - share), interval, range, ..self }
+        Cell { value: self.value.map(|rate| 1.0 - rate), interval, range, ..self }
     }
 
-    /// Gives a latency the share of its operations that failed, which takes the place of a value that they reach.
-    pub fn with_failures(self, metric: &Metric, failed: f64) -> Cell {
+    /// Attaches the failure rate to a latency. The rate replaces the value if that falls among the failed operations.
+    pub fn with_failures(self, metric: &Metric, failure_rate: f64) -> Cell {
         let is_unknown = self.value == Err(Gap::Never) && self.least.is_none();
-        let is_reached = failed > 0.0 && (is_unknown || failures_reach(metric, failed));
+        let is_reached = failure_rate > 0.0 && (is_unknown || failures_reach(metric, failure_rate));
         if is_reached {
-            return Cell { statistic: self.statistic, ..Cell::failing(failed) };
+            return Cell { statistic: self.statistic, ..Cell::failing(failure_rate) };
         }
-        let ranks_them_last = metric.quantile().is_some() && self.statistic == Statistic::Pooled;
-        let includes_them = metric.distribution().is_some_and(Distribution::includes_failures) && !ranks_them_last;
-        Cell { failed, includes_failed: (includes_them && failed >= FAILED_MIN).then_some(failed), ..self }
+        let ranks_failures_last = metric.quantile().is_some() && self.statistic == Statistic::Pooled;
+        let includes_failures =
+            metric.distribution().is_some_and(Distribution::includes_failures) && !ranks_failures_last;
+        Cell {
+            failed: failure_rate,
+            includes_failed: (includes_failures && failure_rate >= FAILED_MIN).then_some(failure_rate),
+            ..self
+        }
     }
 }
 
-/// Why a run may have nothing to measure. `of_run` gives its numbers, and `of_part` those of the part in question.
+/// Returns the reason why a run may have nothing to measure. `run_value` looks up metrics of the whole run, and
+/// `scoped_value` those of the scope in question.
 pub(crate) fn absence(
     metric: &Metric,
-    of_run: &dyn Fn(&Metric) -> Option<f64>,
-    of_part: &dyn Fn(&Metric) -> Option<f64>,
+    run_value: &dyn Fn(&Metric) -> Option<f64>,
+    scoped_value: &dyn Fn(&Metric) -> Option<f64>,
 ) -> Option<Gap> {
-    let is_sampled = || of_run(&Metric::RunSample).is_some();
+    let is_sampled = || run_value(&Metric::RunSample).is_some();
     if metric
         .sign_of_mechanism()
-        .is_some_and(|sign| of_run(&sign).is_none() && !(sign.needs_full_load() && is_sampled()))
+        .is_some_and(|sign| run_value(&sign).is_none() && !(sign.needs_full_load() && is_sampled()))
     {
         return Some(Gap::Off);
     }
     let events = metric.events()?;
-    if of_part(&events) == Some(0.0) || of_run(&events) == Some(0.0) && metric.is_of_the_whole_run() {
+    if scoped_value(&events) == Some(0.0) || run_value(&events) == Some(0.0) && metric.is_of_the_whole_run() {
         Some(Gap::NoEvent)
     } else {
         None
     }
 }
 
-/// Whether so many operations failed that a latency has no value. A mean counts as the median does.
-pub(crate) fn failures_reach(metric: &Metric, failed: f64) -> bool {
+/// Returns whether so many operations failed that a latency has no value. A mean is treated like the median.
+pub(crate) fn failures_reach(metric: &Metric, failure_rate: f64) -> bool {
     let has_failures = metric.distribution().is_some_and(Distribution::includes_failures);
-    failed == 1.0 || has_failures && failed > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
+    failure_rate == 1.0 || has_failures && failure_rate > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
 }

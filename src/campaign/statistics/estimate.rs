@@ -1,15 +1,16 @@
-//! Estimates over independent runs with their confidence intervals. `tail` is the chance that the truth lies beyond one
-//! given end of an interval.
+//! Estimators and confidence intervals over independent runs. `tail` is the probability that the true value lies beyond
+//! one given end of an interval.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
 use crate::measure::share::{design_effect, student_t_critical};
 
-/// The tail of a 95 % interval.
+/// The tail probability of a 95 % interval.
 pub const TAIL: f64 = 0.025;
 
-/// With fewer seeds, latencies of two values (a timeout or not) give wrong verdicts far more often than the level says.
+/// With fewer seeds, two-valued latencies (a timeout or not) give wrong verdicts far more often than the confidence
+/// level allows.
 pub const SEEDS_MIN: usize = 5;
 
 /// Events in fewer runs than this say little about how bad a bad run can be.
@@ -43,13 +44,13 @@ impl Events {
         Events { count: self.count / sample.max(1), operations: self.operations / sample.max(1) }
     }
 
-    /// The share of operations that were affected; 0 if there were no operations.
+    /// Returns the fraction of operations that were affected, or 0 if there were no operations.
     pub fn fraction(self) -> f64 {
         self.count as f64 / self.operations.max(1) as f64
     }
 }
 
-/// The mean of a non-empty slice and its standard error, which is 0 for a single value.
+/// Returns the mean of a non-empty slice and its standard error, which is 0 for a single value.
 pub fn mean_and_error(values: &[f64]) -> (f64, f64) {
     let count = values.len() as f64;
     let mean = values.iter().sum::<f64>() / count;
@@ -57,7 +58,7 @@ pub fn mean_and_error(values: &[f64]) -> (f64, f64) {
     (mean, sqrt(squares / (count - 1.0).max(1.0) / count))
 }
 
-/// The arithmetic mean of at least one value.
+/// Estimates the mean of a non-empty slice, with a Student's t interval.
 pub fn mean(values: &[f64], tail: f64) -> Estimate {
     let (value, error) = match values {
         // Rounding must not move a constant across a limit that it lies on.
@@ -69,7 +70,8 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
     Estimate { value, interval: half_width.map(|half_width| (value - half_width, value + half_width)) }
 }
 
-/// The median of at least one value. Its interval lies between two of them, and has no end if they are too few.
+/// Estimates the median of a non-empty slice. The interval lies between two of the values, and is unbounded if they are
+/// too few.
 pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
     let mut sorted = values.to_vec();
     let count = values.len() as f64;
@@ -82,8 +84,8 @@ pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
     Estimate { value: crate::check::evaluate::median(values), interval: Some(interval) }
 }
 
-/// The effective sample size of these runs, in independent operations. The operations of one run are correlated, so the
-/// size is derived from the variance between runs. `None` for fewer than two runs.
+/// Returns the effective sample size of these runs, in independent operations. The operations of one run are
+/// correlated, so the size is derived from the variance between runs. Returns `None` for fewer than two runs.
 ///
 /// Source: Korn and Graubard 1998, as in [`crate::measure::share::of_clusters`], but for any confidence level.
 pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
@@ -93,36 +95,36 @@ pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
         return None;
     }
 
-    let widened = -normal_quantile(tail) / student_t_critical(tail, parts.len() - 1);
+    let t_correction = -normal_quantile(tail) / student_t_critical(tail, parts.len() - 1);
     let operations = Events::sum(runs).operations as f64;
-    Some((operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations))
+    Some((operations / design_effect(&parts).unwrap_or(1.0) * t_correction * t_correction).min(operations))
 }
 
-/// The Clopper-Pearson interval of a share that was observed in `independent` independent operations.
-pub fn exact(share: f64, independent: f64, tail: f64) -> (f64, f64) {
-    (lower_limit(share, independent, tail), upper_limit(share, independent, tail))
+/// Returns the Clopper-Pearson interval of a fraction that was observed in `sample_size` independent operations.
+pub fn exact(fraction: f64, sample_size: f64, tail: f64) -> (f64, f64) {
+    (lower_limit(fraction, sample_size, tail), upper_limit(fraction, sample_size, tail))
 }
 
-pub(crate) fn lower_limit(share: f64, independent: f64, tail: f64) -> f64 {
-    let count = share * independent;
-    if share <= 0.0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) }
+pub(crate) fn lower_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
+    let count = fraction * sample_size;
+    if fraction <= 0.0 { 0.0 } else { beta_p_inverse(count, sample_size - count + 1.0, tail) }
 }
 
-pub(crate) fn upper_limit(share: f64, independent: f64, tail: f64) -> f64 {
-    let count = share * independent;
-    if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) }
+pub(crate) fn upper_limit(fraction: f64, sample_size: f64, tail: f64) -> f64 {
+    let count = fraction * sample_size;
+    if fraction >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, sample_size - count, 1.0 - tail) }
 }
 
-/// The upper confidence limit for the share of slow operations. Uses the smaller of two effective sample sizes: that of
-/// the `slow` operations and that of the nearly slow ones in `near`.
-pub(crate) fn slow_share_upper_limit(share: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
-    Some(upper_limit(share, independent(slow, tail)?.min(independent(near, tail)?), tail))
+/// Returns the upper confidence limit for the fraction of slow operations. Uses the smaller of two effective sample
+/// sizes: that of the `slow` operations and that of the nearly slow ones in `near`.
+pub(crate) fn slow_share_upper_limit(fraction: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
+    Some(upper_limit(fraction, independent(slow, tail)?.min(independent(near, tail)?), tail))
 }
 
-/// Estimates a share from the operations of all runs together.
+/// Estimates a fraction from the pooled operations of all runs.
 pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
     let value = Events::sum(runs).fraction();
-    Estimate { value, interval: independent(runs, tail).map(|independent| exact(value, independent, tail)) }
+    Estimate { value, interval: independent(runs, tail).map(|sample_size| exact(value, sample_size, tail)) }
 }
 
 #[cfg(test)]
@@ -130,10 +132,10 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn assert_interval(estimate: Estimate, wanted: [f64; 3]) {
+    fn assert_interval(estimate: Estimate, expected: [f64; 3]) {
         let (low, high) = estimate.interval.expect("there are several runs");
-        for (found, wanted) in [estimate.value, low, high].into_iter().zip(wanted) {
-            assert!((found / wanted - 1.0).abs() < 1e-4, "{estimate:?} should have {wanted}");
+        for (actual, expected) in [estimate.value, low, high].into_iter().zip(expected) {
+            assert!((actual / expected - 1.0).abs() < 1e-4, "{estimate:?} should have {expected}");
         }
     }
 
@@ -146,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_interval_of_a_median_is_that_of_the_sign_test() {
-        // Of 10 values, at most one lies below the median with the chance 11/1024, and at most two with 56/1024.
+        // Of 10 values, at most one lies below the median with probability 11/1024, and at most two with 56/1024.
         let values = [10.0, 1.0, 9.0, 2.0, 8.0, 3.0, 7.0, 4.0, 6.0, 5.0];
         assert_interval(median(&values, TAIL), [5.5, 2.0, 9.0]);
         assert_eq!(median(&values[..5], TAIL).interval, Some((0.0, f64::INFINITY)));

@@ -1,6 +1,6 @@
-//! The latencies of some operations, in one run or in all runs of a setting, with failures ranked last.
+//! Pools the latencies of operations, in one run or in all runs of a setting, with failures ranked last.
 //!
-//! A percentile of each run would hide the bad runs in any average, and an operation that fails at once would count as fast.
+//! Averaging per-run percentiles would hide the bad runs, and an operation that fails immediately would count as fast.
 
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -15,18 +15,18 @@ use crate::measure::tally::Tally;
 pub struct Population {
     /// `None` for the whole run.
     pub window: Option<String>,
-    /// `None` for all groups of clients.
+    /// `None` for all client groups.
     pub client: Option<String>,
     /// The kind of operation.
     pub op: MetricOp,
-    /// Whether latency counts from the actual sending rather than from the intended start.
+    /// Whether latency is measured from the actual send time rather than from the intended start.
     pub from_sent: bool,
     /// Whether the operations are whole multi-gets rather than single gets.
     pub is_multi_get: bool,
 }
 
 impl Population {
-    /// The operations of one class by all clients, timed from their intended start.
+    /// Selects the operations of one class from all clients, timed from their intended start.
     pub(crate) fn for_all_clients(class: impl Into<OpClass>, window: Option<&str>) -> Population {
         let single = class.into().single_op();
         Population {
@@ -42,7 +42,7 @@ impl Population {
         if self.is_multi_get { OpClass::MultiGet } else { self.op.into() }
     }
 
-    /// Whether the population covers all clients and the whole run. Every journal stores these populations.
+    /// Returns whether the population covers all clients and the whole run. Every journal stores these populations.
     pub(crate) fn is_whole(&self) -> bool {
         *self == Population::for_all_clients(self.class(), None)
     }
@@ -81,7 +81,7 @@ pub struct Percentile {
 }
 
 impl Percentile {
-    /// The percentile that a query asks for; `None` if the query is not about a latency percentile.
+    /// Returns the percentile that a query requests, or `None` if the query is not about a latency percentile.
     pub fn from_query(query: &Query) -> Option<Percentile> {
         let distribution = query.metric.distribution()?;
         let q = query.metric.quantile()?;
@@ -93,12 +93,12 @@ impl Percentile {
         Some(Percentile { population, metric: query.metric.clone(), q })
     }
 
-    /// Restricts `times` to the operations that this percentile covers. `latency_ok` leaves out failures.
-    pub(crate) fn among<'a>(&self, times: RankedLatencies<'a>) -> RankedLatencies<'a> {
+    /// Restricts `latencies` to the operations that this percentile covers. `latency_ok` excludes failures.
+    pub(crate) fn among<'a>(&self, latencies: RankedLatencies<'a>) -> RankedLatencies<'a> {
         if matches!(self.metric.distribution(), Some(Distribution::LatencyOk(_))) {
-            RankedLatencies { failed: 0, ..times }
+            RankedLatencies { failed: 0, ..latencies }
         } else {
-            times
+            latencies
         }
     }
 }
@@ -110,34 +110,34 @@ mod tests {
 
     #[test]
     fn failures_rank_behind_the_slowest_success() {
-        let mut spread = DurationStats::<11>::default();
+        let mut stats = DurationStats::<11>::default();
         for ns in 1..=95 {
-            spread.record(ns);
+            stats.record(ns);
         }
-        let times = RankedLatencies { ok: &SparseHistogram::of(&spread), failed: 5 };
-        assert_eq!([0.5, 0.95, 0.96, 1.0].map(|q| times.quantile(q)), [Some(50), Some(95), None, None]);
-        assert_eq!([0, 91, 96].map(|ns| times.count_at_least(ns, true)), [100, 10, 5]);
+        let latencies = RankedLatencies { ok: &SparseHistogram::of(&stats), failed: 5 };
+        assert_eq!([0.5, 0.95, 0.96, 1.0].map(|q| latencies.quantile(q)), [Some(50), Some(95), None, None]);
+        assert_eq!([0, 91, 96].map(|ns| latencies.count_at_least(ns, true)), [100, 10, 5]);
         assert_eq!(RankedLatencies { ok: &SparseHistogram::default(), failed: 3 }.quantile(0.5), None);
     }
 
     #[test]
     fn a_constant_latency_is_on_the_right_side_of_a_bound_that_it_equals() {
-        let mut spread = DurationStats::<11>::default();
+        let mut stats = DurationStats::<11>::default();
         for _ in 0..10 {
-            spread.record(4_000_000);
+            stats.record(4_000_000);
         }
-        let constant = SparseHistogram::of(&spread);
+        let constant = SparseHistogram::of(&stats);
         assert_eq!(
             [4_000_000, 4_000_001].map(|ns| RankedLatencies { ok: &constant, failed: 0 }.count_at_least(ns, true)),
             [10, 0]
         );
         for ns in [1_000_000, 9_000_000] {
-            spread.record(ns);
+            stats.record(ns);
         }
-        let mixed = RankedLatencies { ok: &SparseHistogram::of(&spread), failed: 0 };
-        assert_eq!([true, false].map(|whole| mixed.count_at_least(4_000_001, whole)), [1, 1]);
-        assert_eq!([true, false].map(|whole| mixed.count_at_least(4_000_000, whole)), [11, 11]);
+        let mixed = RankedLatencies { ok: &SparseHistogram::of(&stats), failed: 0 };
+        assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(4_000_001, include_boundary)), [1, 1]);
+        assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(4_000_000, include_boundary)), [11, 11]);
         // Few values are known only to the precision of their histogram bucket.
-        assert_eq!([true, false].map(|whole| mixed.count_at_least(1_000_001, whole)), [12, 11]);
+        assert_eq!([true, false].map(|include_boundary| mixed.count_at_least(1_000_001, include_boundary)), [12, 11]);
     }
 }

@@ -1,6 +1,6 @@
 //! Statistics of settings over their seeds: medians, and differences paired by seed.
 //!
-//! With the same seed, all settings get the same random draws, so a difference within a seed comes from the settings.
+//! With the same seed, all settings get the same random numbers, so a difference within a seed comes from the settings.
 //! It varies much less than the values themselves.
 
 use std::collections::BTreeMap;
@@ -15,17 +15,17 @@ use crate::scenario::Loaded;
 pub struct MedianInterval {
     /// The median.
     pub median: f64,
-    /// Lower end of the interval.
+    /// The lower end of the interval.
     pub low: f64,
-    /// Upper end.
+    /// The upper end of the interval.
     pub high: f64,
     /// The confidence level of the interval. The true level is higher if values can be tied.
     pub level: f64,
-    /// How many seeds have a value.
+    /// The number of seeds that have a value.
     pub seeds: usize,
 }
 
-/// The median of some values with its confidence interval; `None` if there are no values.
+/// Returns the median with its confidence interval, or `None` if `values` is empty.
 pub fn median_interval(values: &[f64]) -> Option<MedianInterval> {
     if values.is_empty() {
         return None;
@@ -37,13 +37,13 @@ pub fn median_interval(values: &[f64]) -> Option<MedianInterval> {
     Some(MedianInterval { median: median(&sorted), low, high, level, seeds: values.len() })
 }
 
-/// The confidence level of the median's interval for this number of seeds.
+/// Returns the confidence level of the median's interval for this number of seeds.
 pub fn level(seeds: usize) -> f64 {
     rank_below(seeds).1
 }
 
-/// How many values lie outside the interval at each end, and the interval's confidence level. That number is the
-/// largest k for which `count` tosses of a fair coin show at most k heads with a probability of at most 2.5 %.
+/// Returns how many values lie outside the interval at each end, and the interval's confidence level. That number is
+/// the largest k for which `count` tosses of a fair coin show at most k heads with a probability of at most 2.5 %.
 fn rank_below(count: usize) -> (usize, f64) {
     if count > 1_000 {
         // Use the normal approximation, which agrees with the exact result at a thousand values.
@@ -57,42 +57,43 @@ fn rank_below(count: usize) -> (usize, f64) {
     }
     // Start with zero heads: the minimum is the end of the interval even if its level is too low.
     let mut rank = 0;
-    let mut below = term;
-    let mut chance = term;
+    let mut tail = term;
+    let mut cumulative = term;
     for heads in 1..count / 2 {
         term = term * (count + 1 - heads) as f64 / heads as f64;
-        chance += term;
-        if chance > 0.025 {
+        cumulative += term;
+        if cumulative > 0.025 {
             break;
         }
         rank = heads;
-        below = chance;
+        tail = cumulative;
     }
-    (rank, (1.0 - 2.0 * below).max(0.0))
+    (rank, (1.0 - 2.0 * tail).max(0.0))
 }
 
-/// The median of `a - b` over the seeds that have both values. Two infinite values differ by 0.
+/// Returns the median of `a - b` over the seeds that have both values. Two infinite values differ by 0.
 pub fn paired(a: &[Option<f64>], b: &[Option<f64>]) -> Option<MedianInterval> {
     let pairs = a.iter().zip(b).filter_map(|(a, b)| Some(((*a)?, (*b)?)));
     let differences: Vec<f64> = pairs.map(|(a, b)| if a == b { 0.0 } else { a - b }).collect();
     median_interval(&differences)
 }
 
-/// The pairs of settings that are adjacent on one axis and equal on all others, as (setting, previous setting, axis
-/// index). Skipped combinations are ignored.
+/// Returns the pairs of settings that are adjacent on one axis and equal on all others, as (setting, previous setting,
+/// axis index). Skipped combinations are ignored.
 pub fn neighbours(loaded: &Loaded) -> Vec<(u32, u32, usize)> {
     let labels: Vec<Vec<String>> = loaded
         .settings
         .iter()
         .map(|setting| setting.values.iter().map(|value| value.value.label()).collect())
         .collect();
-    // The last setting so far on each line along an axis. Settings are in the order of the points, so it is the nearest.
+    // The latest setting seen on each line along an axis. Settings are ordered by their points, so it is the nearest
+    // one.
     let mut last: BTreeMap<(&[String], &[String]), u32> = BTreeMap::new();
     let mut pairs = Vec::new();
     for (setting, labels) in loaded.settings.iter().zip(&labels) {
         for axis in 0..labels.len() {
-            let before = last.insert((&labels[..axis], &labels[axis + 1..]), setting.number);
-            pairs.extend(before.map(|before| (setting.number, before, axis)));
+            let previous = last.insert((&labels[..axis], &labels[axis + 1..]), setting.number);
+            pairs.extend(previous.map(|previous| (setting.number, previous, axis)));
         }
     }
     pairs

@@ -1,4 +1,5 @@
-//! How the numbers of several runs become one value with an interval. It knows metrics, and nothing of bounds or advice.
+//! Combines the values of several runs into one estimate with an interval. Depends on metrics, but not on bounds or
+//! advice.
 
 pub(crate) mod cell;
 pub mod estimate;

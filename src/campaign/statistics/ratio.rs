@@ -1,8 +1,10 @@
-//! A number of one setting over that of another, with an interval that uses what runs of equal seeds have in common.
+//! Estimates the ratio of a metric between two settings, with an interval that uses the correlation between equal
+//! seeds.
 //!
-//! The interval is made from those of the two numbers, so it is as skewed as they are, and open where they are.
+//! The interval is derived from those of the two values, so it inherits their skew and their unbounded ends.
 //!
-//! Source: Donner and Zou, "Closed-form confidence intervals for functions of the normal mean and standard deviation", 2012.
+//! Source: Donner and Zou, "Closed-form confidence intervals for functions of the normal mean and standard deviation",
+//! 2012.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +14,15 @@ use super::reduction::RunPart;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 
-/// The jackknife leaves out one of at most this many groups of seeds, since each turn pools all histograms again.
+/// The maximum number of seed groups in the jackknife, since each replicate pools all histograms again.
 const GROUPS_MAX: usize = 20;
 
-/// Histograms round each of two percentiles by up to 0.2 %. That error is the same in all seeds, so they cannot show it.
+/// Histograms round each of two percentiles by up to 0.2 %. That error is the same in all seeds, so they cannot show
+/// it.
 const ROUNDING: f64 = 1.004;
 
-/// `reduce` gives the number of some runs, on request with its confidence interval. The ratio has no value unless both numbers have one and the lower is above 0.
+/// Estimates the ratio of the subject's runs to the baseline's. `reduce` returns the value of a set of runs, with its
+/// confidence interval if requested. The ratio has no value unless both sides have one and the baseline's is above 0.
 pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart], bool) -> Cell) -> Cell {
     let [subject, baseline] = runs.map(|side| reduce(side, true));
     let statistic = subject.statistic;
@@ -29,7 +33,7 @@ pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[Ru
     if statistic == Statistic::Median {
         return of_pairs(runs, &|runs| reduce(runs, false));
     }
-    // A count that was always 0 tells nothing of how often it is not.
+    // A count that was always 0 says nothing about how often it is non-zero.
     let interval = subject.interval.filter(|(_, high)| *high > 0.0).zip(baseline.interval).map(
         |((a_low, a_high), (b_low, b_high))| {
             let correlation = correlation(runs, &|runs| reduce(runs, false));
@@ -42,16 +46,16 @@ pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[Ru
     Cell::new((a / b, interval), statistic)
 }
 
-/// The median of the ratios of equal seeds. The jackknife does not work for medians.
+/// Returns the median of the per-seed ratios. The jackknife does not work for medians.
 fn of_pairs([subject, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> Cell {
     let baseline = std::collections::BTreeMap::from_iter(baseline.iter().map(|run| (run.seed, run)));
     let pairs =
         subject.iter().filter_map(|run| run_value(reduce, run).zip(run_value(reduce, baseline.get(&run.seed)?)));
     let ratios: Vec<_> = pairs.map(|(subject, baseline)| subject / baseline).filter(|ratio| !ratio.is_nan()).collect();
-    match median_interval(&ratios).filter(|found| found.median.is_finite()) {
-        Some(found) => Cell {
+    match median_interval(&ratios).filter(|ratio| ratio.median.is_finite()) {
+        Some(ratio) => Cell {
             runs_without: subject.len() - ratios.len(),
-            ..Cell::new((found.median, (found.seeds > 1).then_some((found.low, found.high))), Statistic::Median)
+            ..Cell::new((ratio.median, (ratio.seeds > 1).then_some((ratio.low, ratio.high))), Statistic::Median)
         },
         None => Cell::gap(Gap::NoData, Statistic::Median),
     }
@@ -65,7 +69,8 @@ fn run_value(reduce: &dyn Fn(&[RunPart]) -> Cell, run: &RunPart) -> Option<f64> 
     }
 }
 
-/// The correlation of the errors of two settings, from leaving the same seeds out of both. 0 if the runs cannot tell.
+/// Estimates the correlation of two settings' errors by leaving the same seeds out of both. Returns 0 if that is not
+/// possible.
 fn correlation(runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> f64 {
     let seeds = Vec::from_iter(BTreeSet::from_iter(runs.into_iter().flatten().map(|run| run.seed)));
     let groups = runs.iter().map(|side| side.len()).fold(GROUPS_MAX, usize::min);
@@ -78,7 +83,7 @@ fn correlation(runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> f6
     if scale > 0.0 { (dot(&a, &b) / scale).clamp(-1.0, 1.0) } else { 0.0 }
 }
 
-/// The value without each group of seeds, less the mean of these values.
+/// Returns the value with each group of seeds left out, minus the mean of these values.
 fn deviations(runs: &[RunPart], seeds: &[u64], groups: usize, reduce: &dyn Fn(&[RunPart]) -> Cell) -> Option<Vec<f64>> {
     let mut values = Vec::new();
     for group in 0..groups {
@@ -93,7 +98,7 @@ fn dot(left: &[f64], right: &[f64]) -> f64 {
     left.iter().zip(right).map(|(x, y)| x * y).sum::<f64>()
 }
 
-/// The lower limit of `a / b` by Fieller's theorem, where `a` may be less by `down` and `b` more by `up`.
+/// Returns the lower limit of `a / b` by Fieller's theorem, where `a` may be lower by `down` and `b` higher by `up`.
 fn lower_limit([a, b]: [f64; 2], [down, up]: [f64; 2], correlation: f64) -> f64 {
     // The limit is the smaller root of ρ² square − 2 ρ mixed + constant.
     let square = b * b - up * up;
@@ -111,8 +116,8 @@ mod tests {
 
     fn of(name: &str, subject: &[f64], baseline: &[f64]) -> Cell {
         let metric = Metric::from_path(name).unwrap();
-        let runs = |all: &[f64]| {
-            (1..).zip(all).map(|(seed, value)| RunPart::new(seed, MetricValue::Number(*value))).collect::<Vec<_>>()
+        let runs = |values: &[f64]| {
+            (1..).zip(values).map(|(seed, value)| RunPart::new(seed, MetricValue::Number(*value))).collect::<Vec<_>>()
         };
         ratio(&metric, [&runs(subject), &runs(baseline)], &|runs, _| {
             reduce(&metric, runs, Rule { tail: Some(0.025), ..Rule::default() })
@@ -123,8 +128,11 @@ mod tests {
     fn over_a_constant_baseline_the_interval_is_that_of_student() {
         // The mean is 14, its standard error 2 / √3, and t with two degrees of freedom 4.3027.
         let (value, interval) = of("hints.created", &[12.0, 14.0, 16.0], &[2.0; 3]).estimate().unwrap();
-        let ((low, high), reach) = (interval.unwrap(), 4.3027 / sqrt(3.0));
-        assert!(value == 7.0 && (low - 7.0 + reach).abs() < 1e-3 && (high - 7.0 - reach).abs() < 1e-3, "{interval:?}");
+        let ((low, high), half_width) = (interval.unwrap(), 4.3027 / sqrt(3.0));
+        assert!(
+            value == 7.0 && (low - 7.0 + half_width).abs() < 1e-3 && (high - 7.0 - half_width).abs() < 1e-3,
+            "{interval:?}"
+        );
     }
 
     #[test]

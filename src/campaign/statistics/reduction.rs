@@ -1,5 +1,5 @@
-//! Reduces the runs of a setting to one value, by the kind of the metric. Tables, figures, reports, bounds and rankings
-//! have no other rule.
+//! Reduces the runs of a setting to one value, according to the kind of metric. Tables, figures, reports, bounds and
+//! rankings all use this rule.
 
 use super::cell::{Cell, Gap, Statistic, Unfinished, failures_reach};
 use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
@@ -11,30 +11,30 @@ use crate::measure::metrics::{Distribution, Kind, Unit};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
 
-/// What one run knows of a number.
+/// One run's contribution to the value of a metric.
 #[derive(Clone, Debug)]
 pub(crate) struct RunPart {
     pub seed: u64,
     pub value: MetricValue,
-    /// Of a percentile of latency that counts a quick failure as fast: the least that the run counts with.
+    /// A lower limit on the value, for a latency percentile that counts a quick failure as fast.
     pub floor: Option<f64>,
-    /// The denominator of a share, a rate or a mean.
+    /// The denominator of a fraction, a rate or a mean.
     pub weight: Option<f64>,
-    /// Of a latency: the failed operations, and all.
+    /// For a latency, the numbers of failed and of all operations.
     pub failures: Option<Events>,
     pub samples: Option<Samples>,
-    /// Whether the mechanism that the metric measures was off, or had no event.
+    /// Set if the mechanism that the metric measures was off, or had no event.
     pub absence: Option<Gap>,
     pub unfinished: Option<Unfinished>,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Rule {
-    /// Whether the user wants the median of the runs, whatever the kind.
+    /// Whether to use the median of the runs for every kind of metric.
     pub medians: bool,
-    /// Whether to save the time for the confidence intervals of shares.
+    /// Whether to skip the confidence intervals of fractions, to save time.
     pub skips_intervals: bool,
-    /// For a verdict: the chance of error of each end of an interval. A mean then has a confidence interval too.
+    /// The error probability at each end of an interval, set for verdicts. A mean then has a confidence interval too.
     pub tail: Option<f64>,
 }
 
@@ -52,9 +52,9 @@ impl RunPart {
         }
     }
 
-    /// Its value, or what that is at least.
+    /// Returns the value, or its lower bound if only that is known.
     pub fn least(&self) -> Option<f64> {
-        if let MetricValue::AtLeast(least) = self.value { Some(least) } else { self.value.number() }
+        if let MetricValue::AtLeast(bound) = self.value { Some(bound) } else { self.value.number() }
     }
 
     fn is_absent(&self) -> bool {
@@ -80,7 +80,7 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
             Cell::gap(Gap::NoEvent, statistic)
         }
         _ if with_data.is_empty() => Cell::gap(Gap::NoData, statistic),
-        // The runs in which it is unknown are those with the stalest reads.
+        // The runs in which the value is unknown are those with the stalest reads.
         _ if matches!(metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..))
             && runs.iter().any(|run| run.is_absent() && run.weight > Some(0.0)) =>
         {
@@ -99,7 +99,7 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
         _ => of_values(metric, runs, statistic, rule),
     };
     let failed = Events::sum(&runs.iter().filter_map(|run| run.failures).collect::<Vec<_>>()).fraction();
-    // Operations that never ended count as failed, and are reported so.
+    // Operations that never ended count as failed, and are reported as such.
     let unfinished = runs.iter().filter(|run| failed == 0.0 && run.value.or_infinite() == Some(f64::INFINITY)).count();
     Cell {
         runs_unfinished: if unfinished < runs.len() { unfinished } else { 0 },
@@ -113,24 +113,24 @@ fn range(values: &[f64]) -> Option<(f64, f64)> {
     if values.len() > 1 { low.zip(high) } else { None }
 }
 
-/// From the value of each run. Only a maximum can be pooled that way.
+/// Reduces the per-run values. Only a maximum can be pooled this way.
 fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule) -> Cell {
-    // Results omit a count of which a run had no occasion. Lasting divergence is omitted where it is unknown.
+    // Results omit a count that a run had no occasion to measure. Lasting divergence is omitted where it is unknown.
     let is_count = metric.kind() == Kind::Count && *metric != Metric::DivergentKeysLasting;
-    // Each value, and what it is at least.
+    // Each value with its lower bound.
     let mut pairs = Vec::new();
     for run in runs {
         pairs.extend(match run.value {
-            _ if run.failures.is_some_and(|all| failures_reach(metric, all.fraction())) && run.has_data() => {
+            _ if run.failures.is_some_and(|failures| failures_reach(metric, failures.fraction())) && run.has_data() => {
                 Some((f64::INFINITY, f64::INFINITY))
             }
             MetricValue::TooFewSamples => return Cell::gap(Gap::TooFewSamples, statistic),
-            MetricValue::AtLeast(least) => Some((f64::INFINITY, least)),
+            MetricValue::AtLeast(lower_bound) => Some((f64::INFINITY, lower_bound)),
             MetricValue::NothingToMeasure if is_count => Some((0.0, 0.0)),
             value => value.number().into_iter().chain(run.floor).reduce(f64::max).map(|value| (value, value)),
         });
     }
-    let (values, leasts): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
+    let (values, lower_bounds): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
     let estimate = |values: &[f64]| {
         let median = median_interval(values)?;
         let range = range(values);
@@ -144,18 +144,19 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
         })
     };
     let Some(estimated) = estimate(&values) else { return Cell::gap(Gap::NoData, statistic) };
-    let least = estimated.0.is_infinite().then(|| estimate(&leasts)).flatten().map(|(least, _)| least);
+    let lower_bound =
+        estimated.0.is_infinite().then(|| estimate(&lower_bounds)).flatten().map(|(lower_bound, _)| lower_bound);
     Cell {
         range: range(&values),
         runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
-        least: least.filter(|least| least.is_finite()),
+        least: lower_bound.filter(|lower_bound| lower_bound.is_finite()),
         unfinished: if estimated.0.is_infinite() { unfinished_median(runs) } else { None },
         ..Cell::new(estimated, statistic)
     }
 }
 
-/// The median of a time, with each unfinished one counted until the end of its run. `None` if such a run does not say how
-/// long that was.
+/// Returns the median duration, counting each unfinished one until the end of its run. Returns `None` if such a run did
+/// not record that time.
 fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
     let mut times = Vec::new();
     let mut needs_repair = true;
@@ -174,7 +175,7 @@ fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
     runs.iter().any(|run| run.unfinished.is_some()).then_some(Unfinished { lasted_ms, needs_repair })
 }
 
-/// The sum of the numerators over the sum of the denominators; `None` if a run lacks its weight.
+/// Returns the sum of the numerators over the sum of the denominators, or `None` if a run lacks its weight.
 fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
     if metric.quantile().is_some() {
         return None;
@@ -184,33 +185,40 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
     let (values, weights): (Vec<f64>, Vec<f64>) =
         runs.map(|(value, weight)| Some((value, weight?))).collect::<Option<_>>()?;
     let pairs = || values.iter().zip(&weights);
-    let whole = weights.iter().sum::<f64>();
+    let total_weight = weights.iter().sum::<f64>();
     let count = values.len() as f64;
-    let value = (whole > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / whole)?;
+    let value =
+        (total_weight > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / total_weight)?;
     if is_unfinished {
         return Some(Cell { least: Some(value), ..Cell::gap(Gap::Never, Statistic::Pooled) });
     }
-    let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|share| *share <= 1.0);
-    let nearest_end = if is_fraction { value.min(1.0 - value) } else { value };
+    let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|fraction| *fraction <= 1.0);
+    let distance_to_limit = if is_fraction { value.min(1.0 - value) } else { value };
     let tail = rule.tail.unwrap_or(TAIL);
-    // Without any event, nothing tells how events cluster in runs. A verdict comes with a note on that.
-    let interval = if rule.skips_intervals || nearest_end <= 0.0 && rule.tail.is_none() {
+    // Without any event, it is unknown how events cluster in runs. A verdict includes a note about that.
+    let interval = if rule.skips_intervals || distance_to_limit <= 0.0 && rule.tail.is_none() {
         None
     } else if is_fraction {
-        let events =
-            pairs().map(|(share, all)| Events { count: (share * all).round() as u64, operations: all.round() as u64 });
+        let events = pairs().map(|(fraction, total)| Events {
+            count: (fraction * total).round() as u64,
+            operations: total.round() as u64,
+        });
         pooled(&Vec::from_iter(events), tail).interval
     } else {
         // The variance of a ratio estimator is that of these residuals (Cochran, "Sampling Techniques", §6.4).
-        let residuals = pairs().map(|(of_run, weight)| value + (of_run - value) * weight * count / whole);
+        let residuals = pairs().map(|(run_value, weight)| value + (run_value - value) * weight * count / total_weight);
         mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
     };
-    // Closed clients send most in their fast seeds, which then outweigh the others.
-    let are_seeds_apart = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * nearest_end + 1e-12;
-    Some(Cell { range: range(&values), are_seeds_apart, ..Cell::new((value, interval), Statistic::Pooled) })
+    // Closed-loop clients send the most in their fast seeds, which then outweigh the others.
+    let has_outlier_seeds = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * distance_to_limit + 1e-12;
+    Some(Cell {
+        range: range(&values),
+        are_seeds_apart: has_outlier_seeds,
+        ..Cell::new((value, interval), Statistic::Pooled)
+    })
 }
 
-/// From the samples of all runs together; `None` if a run lacks them, or if the metric needs none.
+/// Reduces the pooled samples of all runs. Returns `None` if a run lacks samples, or if the metric needs none.
 fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     // Stored samples are rounded, so a single run keeps the value that its expectations see.
     if let [RunPart { value: MetricValue::Number(value), failures: None | Some(Events { count: 0, .. }), .. }] = parts {
@@ -218,10 +226,10 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     }
     let runs: Vec<(u64, &Samples)> =
         parts.iter().map(|run| Some((run.seed, run.samples.as_ref()?))).collect::<Option<_>>()?;
-    let all = Samples::pooled(&runs);
-    // The runs know what their samples do not: that their quorums overlap, or that one group would hide another.
-    let is_in_all = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
-    if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &all) {
+    let pooled_samples = Samples::pooled(&runs);
+    // The runs' values reflect what their samples do not: that quorums overlap, or that one group would hide another.
+    let all_runs_equal = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
+    if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &pooled_samples) {
         let has_reads =
             |run: &RunPart| matches!(&run.samples, Some(Samples::Freshness(reads)) if reads.around(after.0)[1] > 0);
         if parts.iter().any(|run| run.is_absent() && has_reads(run)) {
@@ -231,63 +239,68 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
         let value = fresh as f64 / reads as f64;
         let band = freshness.band(after.0).map(|(low, high, _)| (low, high));
         let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
-        return Some(if reads < metric.samples_needed() && !is_in_all(1.0) {
+        return Some(if reads < metric.samples_needed() && !all_runs_equal(1.0) {
             Cell::gap(Gap::TooFewSamples, Statistic::Pooled)
         } else {
             Cell::new((value, band), Statistic::Pooled)
         });
     }
-    let of = metric.distribution()?;
+    let distribution = metric.distribution()?;
     let q = metric.quantile()?;
-    if of == Distribution::Visibility && is_in_all(0.0) {
+    if distribution == Distribution::Visibility && all_runs_equal(0.0) {
         return Some(Cell::new((0.0, None), Statistic::Pooled));
     }
-    if all.count(of) < metric.samples_needed() {
+    if pooled_samples.count(distribution) < metric.samples_needed() {
         return Some(Cell::gap(Gap::TooFewSamples, Statistic::Pooled));
     }
-    if let Samples::Freshness(freshness) = &all {
+    if let Samples::Freshness(freshness) = &pooled_samples {
         return Some(visibility_cell(freshness.time_until_visible(q, metric.samples_needed()), parts));
     }
-    let times = all.latencies(of)?;
-    let mut quantile = PooledQuantile::new(metric, times)?;
-    for run in runs.iter().filter_map(|(_, run)| run.latencies(of)) {
+    let latencies = pooled_samples.latencies(distribution)?;
+    let mut quantile = PooledQuantile::new(metric, latencies)?;
+    for run in runs.iter().filter_map(|(_, run)| run.latencies(distribution)) {
         quantile.add(run);
     }
     let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
-    let is_unfinished = cell.value == Err(Gap::Never) && of.op_class().is_none();
-    let least = if is_unfinished { Some(least_quantile(parts, of, times, q)) } else { None };
-    Some(Cell { least: least.filter(|least| least.is_finite()), ..cell })
+    let is_unfinished = cell.value == Err(Gap::Never) && distribution.op_class().is_none();
+    let lower_bound = if is_unfinished { Some(least_quantile(parts, distribution, latencies, q)) } else { None };
+    Some(Cell { least: lower_bound.filter(|lower_bound| lower_bound.is_finite()), ..cell })
 }
 
-/// `pooled` is the time until visible by the reads of all runs together.
+/// Builds the cell for a time until visible. `pooled` is its value from the pooled reads of all runs.
 fn visibility_cell(pooled: MetricValue, runs: &[&RunPart]) -> Cell {
-    let at_least = |least| Cell { least, ..Cell::gap(Gap::Never, Statistic::Pooled) };
+    let at_least = |lower_bound| Cell { least: lower_bound, ..Cell::gap(Gap::Never, Statistic::Pooled) };
     let has_only_lower_bounds = runs.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
     match pooled {
         MetricValue::Never => at_least(None),
         _ if has_only_lower_bounds => at_least(runs.iter().filter_map(|run| run.least()).reduce(f64::min)),
-        MetricValue::AtLeast(least) => at_least(Some(least)),
+        MetricValue::AtLeast(lower_bound) => at_least(Some(lower_bound)),
         MetricValue::Number(ms) => Cell::new((ms, None), Statistic::Pooled),
         _ => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
     }
 }
 
-/// The interval of a pooled share of fresh reads, with each run as one independent part.
-fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, share: f64, tail: f64) -> Option<(f64, f64)> {
+/// Returns the interval of a pooled fraction of fresh reads, treating runs as independent clusters.
+fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, fraction: f64, tail: f64) -> Option<(f64, f64)> {
     let reads = runs.iter().filter_map(|(_, run)| match run {
         Samples::Freshness(freshness) => Some(freshness.around(after)),
         _ => None,
     });
     let fresh: Vec<_> = reads.map(|[count, operations]| Events { count, operations }).collect();
-    Some(exact(share, independent(&fresh, tail)?, tail))
+    Some(exact(fraction, independent(&fresh, tail)?, tail))
 }
 
-/// What a pooled quantile is at least, if unfinished times reach it. The samples do not say how long those had lasted.
-fn least_quantile(runs: &[&RunPart], of: Distribution, times: RankedLatencies<'_>, q: f64) -> f64 {
-    let of_runs = runs.iter().map(|run| run.least().unwrap_or(0.0));
-    let among_ended = (q * times.total_count() as f64 - times.failed as f64) / times.ok.count as f64;
-    let of_ended = if among_ended > 0.0 { of.to_metric_unit(times.ok.quantile(among_ended)) } else { 0.0 };
-    of_runs.reduce(if q < 1.0 { f64::min } else { f64::max }).unwrap_or(0.0).max(of_ended)
+/// Returns a lower bound for a pooled quantile that falls among unfinished durations. The samples do not record how
+/// long those had lasted.
+fn least_quantile(runs: &[&RunPart], distribution: Distribution, latencies: RankedLatencies<'_>, q: f64) -> f64 {
+    let run_bounds = runs.iter().map(|run| run.least().unwrap_or(0.0));
+    let finished_quantile = (q * latencies.total_count() as f64 - latencies.failed as f64) / latencies.ok.count as f64;
+    let finished_bound = if finished_quantile > 0.0 {
+        distribution.to_metric_unit(latencies.ok.quantile(finished_quantile))
+    } else {
+        0.0
+    };
+    run_bounds.reduce(if q < 1.0 { f64::min } else { f64::max }).unwrap_or(0.0).max(finished_bound)
 }
 
 #[cfg(test)]
@@ -311,20 +324,20 @@ mod tests {
 
     #[test]
     fn no_run_is_left_out_silently() {
-        let beside_a_four = |name, other| of(name, &[(Number(4.0), 1.0), (other, 0.0)]);
-        assert_eq!(beside_a_four("stale.age.p99", TooFewSamples).value, Err(Gap::TooFewSamples));
-        assert_eq!(beside_a_four("convergence.time", Never).value, Err(Gap::Never));
-        assert_eq!(beside_a_four("stale.reads", NothingToMeasure).value, Ok(2.0));
-        assert_eq!(beside_a_four("recovery.time", NothingToMeasure).runs_without, 1);
-        assert_eq!(beside_a_four("ops.rate", Number(2.0)).statistic, Statistic::Median);
+        let reduce_with_four = |name, other| of(name, &[(Number(4.0), 1.0), (other, 0.0)]);
+        assert_eq!(reduce_with_four("stale.age.p99", TooFewSamples).value, Err(Gap::TooFewSamples));
+        assert_eq!(reduce_with_four("convergence.time", Never).value, Err(Gap::Never));
+        assert_eq!(reduce_with_four("stale.reads", NothingToMeasure).value, Ok(2.0));
+        assert_eq!(reduce_with_four("recovery.time", NothingToMeasure).runs_without, 1);
+        assert_eq!(reduce_with_four("ops.rate", Number(2.0)).statistic, Statistic::Median);
     }
 
     #[test]
     fn a_time_that_has_not_ended_gives_a_lower_bound_or_is_counted() {
         let runs = [(Number(4.0), 3.0), (Number(6.0), 1.0), (AtLeast(2.0), 1.0)];
-        let seen = |name| (of(name, &runs).value, of(name, &runs).least, of(name, &runs).runs_unfinished);
-        assert_eq!(seen("vulnerability.max"), (Err(Gap::Never), Some(6.0), 1));
-        assert_eq!(seen("vulnerability.mean"), (Err(Gap::Never), Some(4.0), 1));
-        assert_eq!(seen("hints.age_max"), (Ok(6.0), None, 1));
+        let summarize = |name| (of(name, &runs).value, of(name, &runs).least, of(name, &runs).runs_unfinished);
+        assert_eq!(summarize("vulnerability.max"), (Err(Gap::Never), Some(6.0), 1));
+        assert_eq!(summarize("vulnerability.mean"), (Err(Gap::Never), Some(4.0), 1));
+        assert_eq!(summarize("hints.age_max"), (Ok(6.0), None, 1));
     }
 }

@@ -1,5 +1,5 @@
 #![doc = include_str!("../docs/rust.md")]
-// See `released::adapter`.
+// Deprecated items exist only for released versions; see `released::adapter`.
 #![cfg_attr(test, deny(deprecated))]
 
 pub use api::*;
@@ -10,7 +10,7 @@ mod encoding;
 pub mod history;
 mod import;
 
-// The layers of `docs/architecture.md`, and the paths of released versions.
+// Internal layers (see `docs/architecture.md`), and the paths that released versions exported.
 #[doc(hidden)]
 pub mod campaign;
 #[cfg(feature = "cli")]

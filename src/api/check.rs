@@ -1,6 +1,6 @@
 //! Checks properties over many seeds with random faults.
 //!
-//! Seeds run in parallel but are judged in order, so the result does not depend on the number of threads.
+//! Seeds run in parallel but are evaluated in order, so the result does not depend on the number of threads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,19 +21,36 @@ use crate::trace::explain::Explanation;
 use crate::view::check::Report;
 use crate::view::{check_wording as report, ci};
 
-/// Options of [`Scenario::check_with`].
+/// Options for [`Scenario::check_with`].
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct CheckOptions {
-    /// Runs the scenario as it is, without random faults and settings.
+    /// Runs the scenario unchanged, without random faults or a random configuration.
     pub as_is: bool,
-    /// Stops after this number of failing seeds.
+    /// Stops after this many failing seeds.
     pub fail_fast: Option<u64>,
-    /// Whether the caller shows the notices itself, so that the host does not get them before the answer.
+    /// Whether the caller shows the notices itself, in which case they are not sent to the host before the result.
     pub(crate) defers_notices: bool,
 }
 
-/// The result of checking properties over seeds.
+/// The result of checking properties over many seeds.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "2s", "cluster": { "nodes": 5, "versioning": "dotted" },
+///   "clients": [{ "name": "users", "rate": "100/s" }]
+/// }"#)?;
+///
+/// // Without expectations, the properties that the configuration guarantees are checked.
+/// let check = scenario.seeds(1..=3).check()?;
+/// assert_eq!(check.seed_count(), 3);
+/// assert!(check.failing().is_empty());
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Check {
     pub(super) scenario: Scenario,
     pub(super) additions: Additions,
@@ -50,7 +67,7 @@ pub struct Check {
     experiment_runs: u64,
     pub(super) own_expectations: usize,
     untried: Vec<UntriedFault>,
-    /// The random faults and settings that each failing seed drew, as paths and values.
+    /// The random faults and configuration of each failing seed, as paths and values.
     drawn: BTreeMap<u64, Vec<(String, Node)>>,
 }
 
@@ -69,12 +86,25 @@ pub struct FailingRun {
 }
 
 impl Scenario {
-    /// Looks for seeds that violate a property, by default among 1 to 1000. Each seed draws faults of its own.
+    /// Searches for seeds that violate a property, by default among seeds 1 to 1000. Each seed gets its own random
+    /// faults. A violation or a panic is reported in the [`Check`], not as an error.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if there are no seeds or too many runs, if a [`setting`](Scenario::setting) is selected, or
+    ///   if a seed gives no valid run.
+    /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn check(&self) -> Result<Check, Error> {
         self.check_with(&CheckOptions::default())
     }
 
-    /// Searches for seeds that violate a property, like [`check`](Scenario::check), with options.
+    /// Like [`check`](Scenario::check), with options.
+    ///
+    /// # Errors
+    ///
+    /// See [`check`](Scenario::check).
     pub fn check_with(&self, options: &CheckOptions) -> Result<Check, Error> {
         self.check_by(options, &mut |work| self.host.for_each(work.seeds, work.judge, work.take))
     }
@@ -85,7 +115,8 @@ impl Scenario {
         let swarm = Swarm::read(self.sharing_source(), &self.set, additions)?;
         let (first, last) = self.seed_bounds(swarm.own_seed())?.unwrap_or(SEEDS);
         let loaded = self.affordable(swarm.loaded(first)?)?;
-        // The built-in profile draws a different cluster for each seed, so summed harms would describe no real cluster.
+        // The built-in profile generates a different cluster for each seed, so summed harms would describe no real
+        // cluster.
         let is_built_in = swarm.is_built_in();
         let has_added_faults = swarm.has_added_chaos();
         let mut check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
@@ -100,8 +131,8 @@ impl Scenario {
         let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
             host.simulate(config, setting, checks, !is_built_in, None).map_err(why)
         };
-        let failing_max = options.fail_fast.unwrap_or(u64::MAX).max(1);
-        let seeds = self.judge_seeds(&check, &simulate, additions, failing_max, distribute)?;
+        let max_failing = options.fail_fast.unwrap_or(u64::MAX).max(1);
+        let seeds = self.judge_seeds(&check, &simulate, additions, max_failing, distribute)?;
 
         let command =
             |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
@@ -135,32 +166,32 @@ impl Scenario {
         })
     }
 
-    /// Judges the seeds in their order, until `failing_max` of them have failed.
+    /// Evaluates the seeds in order, until `max_failing` of them have failed.
     fn judge_seeds(
         &self,
         check: &check::Check<'_>,
         simulate: &Simulator<'_>,
         additions: Additions,
-        failing_max: u64,
+        max_failing: u64,
         distribute: &mut Distribute<'_>,
     ) -> Result<check::Seeds, Error> {
         let host = &*self.host;
         let (first, last) = check.campaign.seeds;
-        let all = Vec::from_iter(first..=last);
+        let all_seeds = Vec::from_iter(first..=last);
         let total = last - first + 1;
         host.progress(Progress::Seeds { done: 0, total, failing: 0, lines: None });
         // A panic before or after the simulation also counts as a failure of that seed.
-        let judge = |seed: &u64| match host.guarded(|| Ok(check.seen(*seed, simulate)?)) {
+        let evaluate = |seed: &u64| match host.guarded(|| Ok(check.seen(*seed, simulate)?)) {
             Ok(runs) => runs,
             Err(abort) => Ok(vec![SeedResult::failed(*seed, 0, String::new(), why(abort))]),
         };
 
         let mut seeds = check::Seeds::default();
-        let mut early = BTreeMap::new();
+        let mut out_of_order = BTreeMap::new();
         // `Err(None)` ends the work without an error.
-        let take = &mut |at: usize, runs: Result<Vec<SeedResult>, String>| {
-            early.insert(at as u64, runs);
-            while let Some(runs) = early.remove(&seeds.count()) {
+        let on_result = &mut |index: usize, runs: Result<Vec<SeedResult>, String>| {
+            out_of_order.insert(index as u64, runs);
+            while let Some(runs) = out_of_order.remove(&seeds.count()) {
                 if host.is_stopped() {
                     return Err(Some(self.interrupted(&seeds, last, additions)));
                 }
@@ -169,20 +200,20 @@ impl Scenario {
                 let done = seeds.count();
                 let failing = seeds.failing();
                 host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
-                if failing >= failing_max {
+                if failing >= max_failing {
                     return Err(None);
                 }
             }
             Ok(())
         };
 
-        match distribute(SeedWork { campaign: &check.campaign, seeds: &all, judge: &judge, take }) {
+        match distribute(SeedWork { campaign: &check.campaign, seeds: &all_seeds, judge: &evaluate, take: on_result }) {
             Err(Some(error)) => Err(error),
             Ok(()) | Err(None) => Ok(seeds),
         }
     }
 
-    /// Tells the host what the seeds so far have shown.
+    /// Sends the findings so far to the host, and returns the error for a cancelled check.
     fn interrupted(&self, seeds: &check::Seeds, last: u64, additions: Additions) -> Error {
         if seeds.count() > 0 {
             self.host.say(&report::so_far(seeds, last, &|seed| self.repeat(additions, seed)));
@@ -196,26 +227,26 @@ impl Scenario {
 }
 
 fn why(abort: Abort) -> String {
-    if let Abort::Panic(why) = abort { why } else { "stopped".into() }
+    if let Abort::Panic(message) = abort { message } else { "stopped".into() }
 }
 
 impl Check {
-    /// The overall verdict.
+    /// Returns the overall verdict.
     pub fn status(&self) -> Status {
         self.outcome.verdict
     }
 
-    /// What to know about the scenario before believing the result.
+    /// Returns caveats about the scenario that affect how far the result can be trusted.
     pub fn notices(&self) -> &[String] {
         &self.notices
     }
 
-    /// The number of seeds that were checked.
+    /// Returns the number of seeds that were checked.
     pub fn seed_count(&self) -> u64 {
         self.seeds.count()
     }
 
-    /// The failing runs, in the order of their seeds.
+    /// Returns the failing runs, in the order of their seeds.
     pub fn failing(&self) -> Vec<FailingRun> {
         let failing = self.seeds.failures.iter().map(|failure| FailingRun {
             seed: failure.seed,
@@ -226,65 +257,65 @@ impl Check {
         failing.collect()
     }
 
-    /// The anomalies that clients suffered, such as lost writes, by kind and then by setting. A harm changes the
-    /// [`status`](Check::status) only if an expectation forbids that harm. The list is empty for the built-in profile,
-    /// which draws a different cluster for each seed.
+    /// Returns the anomalies that clients suffered, such as lost writes, by kind and then by setting. A harm changes
+    /// the [`status`](Check::status) only if an expectation forbids that harm. The list is empty for the built-in
+    /// profile, which draws a different cluster for each seed.
     pub fn harms(&self) -> &[CheckHarm] {
         &self.harms
     }
 
-    /// The coverage points (rare states) that no run reached, although the built-in profile must reach them within the
-    /// number of seeds checked.
+    /// Returns the coverage points (rare states) that no run reached, although the built-in profile must reach them
+    /// within the number of seeds checked.
     pub fn missed_coverage_points(&self) -> Vec<Listing> {
-        let marks = self.outcome.coverage_broken().iter();
-        marks.map(|mark| Listing { name: mark.name().into(), about: mark.about().into() }).collect()
+        let points = self.outcome.coverage_broken().iter();
+        points.map(|point| Listing { name: point.name().into(), about: point.about().into() }).collect()
     }
 
-    /// The number of events in all runs.
+    /// Returns the number of events in all runs.
     pub fn event_count(&self) -> u64 {
         self.seeds.work().0
     }
 
-    /// The virtual time of all runs, in milliseconds.
+    /// Returns the total virtual time of all runs, in milliseconds.
     pub fn simulated_ms(&self) -> f64 {
         self.seeds.work().1
     }
 
-    /// The summary that the command line prints: the verdict, the harms, and the faults that were tried.
+    /// Returns the summary that the command line prints: the verdict, the harms, and the faults that were tried.
     pub fn text(&self) -> String {
         self.shown(|report| report.text())
     }
 
-    /// The summary of the check with the table of properties, as `--details` prints it.
+    /// Returns the summary of the check with the table of properties, as `--details` prints it.
     pub fn details(&self) -> String {
         self.shown(|report| report.details())
     }
 
-    /// The whole result as JSON, including the faults and settings that each failing seed drew.
+    /// Returns the whole result as JSON, including the random faults and configuration of each failing seed.
     pub fn json(&self) -> String {
-        let about = |seed| (self.scenario.repeat(self.additions, seed), self.drawn[&seed].clone());
-        let mut json = report::json(&self.seeds, &self.name, &self.outcome, &self.notices, about);
+        let describe_seed = |seed| (self.scenario.repeat(self.additions, seed), self.drawn[&seed].clone());
+        let mut json = report::json(&self.seeds, &self.name, &self.outcome, &self.notices, describe_seed);
         self.shown(|report| report.add_survey(&mut json));
         pretty(&json)
     }
 
-    /// JUnit XML for CI systems, with a test case for each property and expectation.
+    /// Returns a JUnit XML report for CI systems, with a test case for each property and expectation.
     pub fn junit(&self) -> String {
         self.shown(ci::check::suite).xml()
     }
 
-    /// Markdown for a pull request, with the verdict first.
+    /// Returns a Markdown report for a pull request, with the verdict first.
     pub fn markdown(&self) -> String {
         self.shown(ci::check::markdown)
     }
 
-    /// JUnit XML for a check that could not be carried out. A CI system would ignore an empty report.
+    /// Returns a JUnit XML report for a check that could not be run, since a CI system would ignore an empty report.
     pub fn junit_of_error(scenario: &str, reason: &str) -> String {
         ci::junit_of_error(scenario, "check", reason)
     }
 
-    pub(crate) fn shown<T>(&self, show: impl FnOnce(&Report<'_>) -> T) -> T {
-        show(&Report {
+    pub(crate) fn shown<T>(&self, render: impl FnOnce(&Report<'_>) -> T) -> T {
+        render(&Report {
             name: &self.name,
             is_built_in: self.is_built_in,
             has_added_faults: self.has_added_faults,

@@ -1,4 +1,4 @@
-//! Repeats single runs of a check with a tracker of their writes, to say why they went wrong.
+//! Repeats individual runs of a check with a write tracker, to explain their violations and stale reads.
 
 use std::sync::Arc;
 
@@ -14,16 +14,17 @@ use crate::trace::explain::{Explanation, WriteTracker};
 /// Explains the first run with the most frequent violation.
 pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds) -> Option<Explanation> {
     let violations = seeds.violations();
-    let (what, runs) = violations.first()?;
-    let mut named = check
+    let (description, runs) = violations.first()?;
+    let mut matching = check
         .campaign
         .expectations
         .iter()
-        .filter(|expectation| (0..expectation.settings.len()).any(|at| expectation.text(at) == *what));
-    let of_metric = named.find_map(|expectation| {
+        .filter(|expectation| (0..expectation.settings.len()).any(|index| expectation.text(index) == *description));
+    let metric_property = matching.find_map(|expectation| {
         if let Subject::Metric { query, .. } = &expectation.subject { ruled_out_by(&query.metric) } else { None }
     });
-    let property = Property::from_name(what).or(of_metric).filter(|property| WriteTracker::explains(*property))?;
+    let property =
+        Property::from_name(description).or(metric_property).filter(|property| WriteTracker::explains(*property))?;
     let config = check.config(runs[0].0.seed, &runs[0].0.setting)?;
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
     let site = host.simulate(&config, 0, &checks, false, None).ok()?.end.violations.remove(property.name())?;
@@ -32,37 +33,37 @@ pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds)
     tracker.explain(property, &site)
 }
 
-/// Finds the commonest cause of reads that miss a write, in the first run that has some in the worst setting.
+/// Records the most common cause of reads that miss a write. Uses the first affected run of the worst setting.
 pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
-    let mut watched = None;
-    for of_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
-        let Some(harm) = of_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };
-        let Some(which) =
+    let mut tracked = None;
+    for same_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
+        let Some(harm) = same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };
+        let Some(kind_index) =
             [CheckHarmKind::StaleReads, CheckHarmKind::OwnWritesMissed].iter().position(|kind| *kind == harm.kind)
         else {
             continue;
         };
         let run = (harm.seed, harm.setting.clone());
-        if watched.as_ref().is_none_or(|(watched_run, _)| *watched_run != run) {
+        if tracked.as_ref().is_none_or(|(tracked_run, _)| *tracked_run != run) {
             let Some(config) = check.config(harm.seed, &harm.setting) else { continue };
             let mut tracker = WriteTracker::new(&config, None);
             let checks = Checks { omits_notices: true, ..Checks::default() };
             let _ = host.simulate(&config, 0, &Arc::new(checks), false, Some(&mut tracker));
-            watched = Some((run, [tracker.stale_reads, tracker.own_writes_missed]));
+            tracked = Some((run, [tracker.stale_reads, tracker.own_writes_missed]));
         }
-        let Some(counts) = watched.as_ref().map(|(_, counts)| &counts[which]) else { continue };
+        let Some(counts) = tracked.as_ref().map(|(_, counts)| &counts[kind_index]) else { continue };
         let Some((Some(cause), reads)) =
             counts.iter().filter(|(_, reads)| **reads > 0).max_by_key(|(_, reads)| **reads)
         else {
             continue;
         };
-        let part = *reads as f64 / counts.values().sum::<u64>() as f64;
-        let how_many = if part < 1.0 {
-            format!("{} in seed {} because ", precise_percent(part), harm.seed)
+        let fraction = *reads as f64 / counts.values().sum::<u64>() as f64;
+        let prefix = if fraction < 1.0 {
+            format!("{} in seed {} because ", precise_percent(fraction), harm.seed)
         } else {
             String::new()
         };
-        harm.cause = how_many + cause.words();
+        harm.cause = prefix + cause.words();
         harm.has_recorded_cause = true;
     }
 }

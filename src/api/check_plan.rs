@@ -1,4 +1,4 @@
-//! A check whose seeds are judged in other processes.
+//! A distributed check, whose seeds are evaluated in other processes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,20 +17,37 @@ type JudgedSeed = Result<Vec<SeedResult>, String>;
 /// `Err(None)` ends the work early without an error.
 type Continue = Result<(), Option<Error>>;
 
-/// The seeds of a check that is ready to begin.
+/// The seeds of a check that is ready to start, with the callbacks that evaluate and collect them.
 pub(super) struct SeedWork<'a> {
     pub campaign: &'a Campaign,
     pub seeds: &'a [u64],
     pub judge: &'a (dyn Fn(&u64) -> JudgedSeed + Sync),
-    /// Takes each judged seed with its position in `seeds`, in any order.
+    /// Receives each evaluated seed with its index in `seeds`, in any order.
     pub take: &'a mut dyn FnMut(usize, JudgedSeed) -> Continue,
 }
 
-/// Decides where the seeds of a check are judged.
+/// Decides where the seeds of a check are evaluated.
 pub(super) type Distribute<'a> = dyn FnMut(SeedWork<'_>) -> Continue + 'a;
 
-/// A check whose seeds the caller distributes. Every process makes the same plan with the same build: workers
-/// [`judge`](CheckPlan::judge) some seeds each, and one process passes their records to [`finish`](CheckPlan::finish).
+/// A check whose seeds the caller distributes.
+///
+/// Every process creates the same plan with the same build. Each worker calls [`judge`](CheckPlan::judge) on some of
+/// the seeds, and one process passes all records to [`finish`](CheckPlan::finish).
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{CheckOptions, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let plan = scenario.seeds(1..=3).plan_check(&CheckOptions::default())?;
+///
+/// let records = [plan.judge(&[3])?, plan.judge(&[1, 2])?].concat();
+/// assert_eq!(plan.finish(records)?.seed_count(), 3);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct CheckPlan {
     scenario: Scenario,
@@ -40,7 +57,12 @@ pub struct CheckPlan {
 }
 
 impl Scenario {
-    /// Plans a check for several processes or machines. Its result is that of [`check_with`](Scenario::check_with).
+    /// Plans a check for several processes or machines. It gives the same result as
+    /// [`check_with`](Scenario::check_with).
+    ///
+    /// # Errors
+    ///
+    /// See [`check`](Scenario::check). Errors of individual seeds are reported by [`CheckPlan::finish`].
     pub fn plan_check(&self, options: &CheckOptions) -> Result<CheckPlan, Error> {
         self.with_seed_work(options, |work| CheckPlan {
             scenario: self.clone(),
@@ -50,29 +72,29 @@ impl Scenario {
         })
     }
 
-    /// Begins a check, calls `act`, and abandons the check. A worker thereby judges seeds with the same code as a local
-    /// check.
-    fn with_seed_work<T>(&self, options: &CheckOptions, act: impl Fn(SeedWork<'_>) -> T) -> Result<T, Error> {
+    /// Starts a check, calls `action`, and abandons the check. A worker thereby evaluates seeds with the same code as a
+    /// local check.
+    fn with_seed_work<T>(&self, options: &CheckOptions, action: impl Fn(SeedWork<'_>) -> T) -> Result<T, Error> {
         let mut result = None;
-        let ended = self.check_by(options, &mut |work| {
-            // The result is dropped after a stop, since a stopped run looks like a failed one.
-            let outcome = act(work);
+        let abandoned = self.check_by(options, &mut |work| {
+            // Discard the result after a cancellation, since a cancelled run looks like a failed one.
+            let outcome = action(work);
             if !self.host.is_stopped() {
                 result = Some(outcome);
             }
             Err(Some(Error::interrupted()))
         });
-        result.ok_or_else(|| ended.err().expect("an abandoned check has no result"))
+        result.ok_or_else(|| abandoned.err().expect("an abandoned check has no result"))
     }
 }
 
 impl CheckPlan {
-    /// The seeds to judge.
+    /// Returns the seeds to evaluate.
     pub fn seeds(&self) -> &[u64] {
         &self.seeds
     }
 
-    /// The hash of each data file, by name.
+    /// Returns the hash of each data file, by name.
     pub fn data_files(&self) -> DataHashes {
         self.data.clone()
     }
@@ -82,24 +104,32 @@ impl CheckPlan {
         CheckPlan { scenario: self.scenario.host(host), ..self }
     }
 
-    /// Simulates and judges some of the plan's seeds, and returns a record for each. Only this build can read them.
+    /// Simulates and evaluates some of the plan's seeds, and returns a record for each. Only this build can read the
+    /// records.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Interrupted`] if the host cancels the work. The scenario is loaded again, so the errors of
+    /// [`Scenario::plan_check`] can also occur.
     pub fn judge(&self, seeds: &[u64]) -> Result<Vec<Vec<u8>>, Error> {
-        self.scenario.with_seed_work(&self.options, |SeedWork { campaign, judge, .. }| {
-            let origin = self.origin(campaign);
+        self.scenario.with_seed_work(&self.options, |SeedWork { campaign, judge: evaluate, .. }| {
+            let fingerprint = self.origin(campaign);
             self.scenario.host.map(seeds, |seed| {
                 let mut record = Vec::new();
-                (*seed, judge(seed)).write_to(&mut record);
-                record.extend(checksum(&record, origin));
+                (*seed, evaluate(seed)).write_to(&mut record);
+                record.extend(checksum(&record, fingerprint));
                 record
             })
         })
     }
 
-    /// Adds up the records of all seeds, which may come in any order. The experiments that find the causes of harms
+    /// Combines the records of all seeds, which may come in any order. The experiments that find the causes of harms
     /// run in this process.
     ///
     /// # Errors
-    /// Among other cases, if a record is missing, damaged, a duplicate, or of another check.
+    ///
+    /// - [`Error::Stored`] if a record is missing, damaged, a duplicate, or from another check.
+    /// - Any error of [`Scenario::check`].
     pub fn finish(&self, records: impl IntoIterator<Item = Vec<u8>>) -> Result<Check, Error> {
         let mut records = records.into_iter();
         self.scenario.check_by(&self.options, &mut |work| self.take_all(&mut records, work))
@@ -107,14 +137,15 @@ impl CheckPlan {
 
     fn take_all(&self, records: &mut dyn Iterator<Item = Vec<u8>>, work: SeedWork<'_>) -> Continue {
         let mut missing: BTreeMap<u64, usize> = work.seeds.iter().copied().zip(0..).collect();
-        let origin = self.origin(work.campaign);
+        let fingerprint = self.origin(work.campaign);
         let mut leaked = BTreeSet::new();
-        let refusal = || Error::stored("the record of a seed is damaged, from another check, or a duplicate".into());
+        let invalid_record =
+            || Error::stored("the record of a seed is damaged, from another check, or a duplicate".into());
         for record in records {
-            let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, origin) == **sum);
-            let mut reader = Reader { bytes: intact.ok_or_else(refusal)?.0, leaked: &mut leaked };
-            let (seed, runs) = <(u64, JudgedSeed)>::read_from(&mut reader).ok_or_else(refusal)?;
-            (work.take)(missing.remove(&seed).ok_or_else(refusal)?, runs)?;
+            let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, fingerprint) == **sum);
+            let mut reader = Reader { bytes: intact.ok_or_else(invalid_record)?.0, leaked: &mut leaked };
+            let (seed, runs) = <(u64, JudgedSeed)>::read_from(&mut reader).ok_or_else(invalid_record)?;
+            (work.take)(missing.remove(&seed).ok_or_else(invalid_record)?, runs)?;
         }
         match missing.into_keys().next() {
             Some(seed) => Err(Some(Error::stored(format!("the record of seed {seed} is missing")))),
@@ -122,12 +153,12 @@ impl CheckPlan {
         }
     }
 
-    /// A hash of everything that decides how seeds are judged.
+    /// Returns a hash of everything that determines how seeds are evaluated.
     fn origin(&self, campaign: &Campaign) -> u64 {
         xxh3_64(format!("{} {:?}", Provenance::of(campaign, None).identity(), self.options).as_bytes())
     }
 }
 
-fn checksum(bytes: &[u8], origin: u64) -> [u8; 8] {
-    xxh3_64_with_seed(bytes, origin).to_le_bytes()
+fn checksum(bytes: &[u8], fingerprint: u64) -> [u8; 8] {
+    xxh3_64_with_seed(bytes, fingerprint).to_le_bytes()
 }

@@ -1,4 +1,4 @@
-//! One seed of `check` as a scenario that gives the same run without it.
+//! Converts one seed of `check` into a standalone scenario that gives the same run.
 
 use super::derived_source::Derived;
 use super::{Error, Scenario, Status};
@@ -9,30 +9,34 @@ use crate::scenario::layout;
 use crate::scenario::spec::Spec;
 
 impl Scenario {
-    /// Whether `check` runs this scenario with random faults.
+    /// Returns whether `check` runs this scenario with random faults.
     #[doc(hidden)]
     pub fn check_draws_faults(&self) -> bool {
         let loaded = self.clone().chaos(true).seed(1).loaded();
         loaded.is_ok_and(|(loaded, _)| loaded.settings.iter().any(|setting| setting.spec.chaos.is_some()))
     }
 
-    /// The text of the run that `check` makes of this seed, with its faults as steps. Of several settings, it is the first
-    /// that fails, or else the first of all.
+    /// Returns the scenario text of the run that `check` generates for this seed, with its faults as script steps. With
+    /// several settings, returns the first that fails, or else the first one.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`Scenario::run`]. [`Error::Input`] includes the case of several seeds.
     #[doc(hidden)]
     pub fn run_of_check(&self) -> Result<String, Error> {
         let selection = self.clone().chaos(true).select(usize::MAX)?;
-        let text_of = |spec: &Spec| layout::text(&spec.encode());
+        let to_text = |spec: &Spec| layout::text(&spec.encode());
         let mut first = None;
         for setting in &selection.campaign.loaded.settings {
             let spec = setting.spec.single(selection.seed);
-            let drawn = text_of(&spec);
-            let has_failed = self.fails_with_text(&drawn)?;
-            // Steps cannot express every drawn fault exactly. If that changes the verdict, the faults stay in `chaos`.
+            let with_chaos = to_text(&spec);
+            let has_failed = self.fails_with_text(&with_chaos)?;
+            // Steps cannot express every random fault exactly. If that changes the verdict, the faults stay in `chaos`.
             let built = run_config(&spec, selection.seed, &selection.campaign.loaded.files).ok();
-            let steps = built.map(|built| text_of(&without_chaos(&spec, &built)));
-            let text = steps
-                .filter(|steps| self.fails_with_text(steps).is_ok_and(|fails| fails == has_failed))
-                .unwrap_or(drawn);
+            let scripted = built.map(|built| to_text(&without_chaos(&spec, &built)));
+            let text = scripted
+                .filter(|scripted| self.fails_with_text(scripted).is_ok_and(|fails| fails == has_failed))
+                .unwrap_or(with_chaos);
             if has_failed {
                 return Ok(text);
             }

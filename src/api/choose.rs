@@ -1,4 +1,4 @@
-//! Bounds on metrics, and sweeps that add seeds until they can choose a setting or reach a precision.
+//! Bounds on metrics, and adaptive sweeps that add seeds until they can choose a setting or reach a precision.
 
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::campaign::verdicts::expect::expectations;
@@ -24,7 +24,7 @@ use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{axis_called, resolve_axis, written_name};
 use crate::scenario::{Draft, Loaded, load, requirement};
 
-/// The default budgets, in seeds for each setting.
+/// The default budgets, in seeds per setting.
 const CHOICE_BUDGET: u64 = 80;
 const PRECISION_BUDGET: u64 = 200;
 
@@ -42,47 +42,60 @@ pub(super) struct Goal {
 }
 
 impl Scenario {
-    /// Adds a bound such as `get.latency.p999<20ms` or `ops.success in down>=99.9%`, or the name of a property. The bounds
-    /// that are given in this way replace the expectations of the file.
+    /// Adds a bound, such as `get.latency.p999<20ms` or `ops.success in down>=99.9%`, or the name of a property. Bounds
+    /// added this way replace the expectations of the file.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the bound cannot be parsed.
     pub fn require(mut self, bound: &str) -> Result<Scenario, Error> {
         const EXPECT: &str = "expect";
         let expectation =
             requirement::parse(bound).map_err(|reason| Error::input(format!("bound {bound:?}: {reason}")))?;
-        let earlier = self.set.iter().rposition(|(path, _)| path == EXPECT).map(|at| self.set.remove(at).1);
-        if earlier.is_none() {
+        let previous = self.set.iter().rposition(|(path, _)| path == EXPECT).map(|index| self.set.remove(index).1);
+        if previous.is_none() {
             self.left_out.extend(self.replaced_expectations());
         }
-        let mut all: Vec<Json> = earlier.and_then(|all| serde_json::from_str(&all).ok()).unwrap_or_default();
-        all.push(expectation);
-        Ok(self.overrides([(EXPECT.into(), Json::Array(all).to_string())]))
+        let mut bounds: Vec<Json> = previous.and_then(|bounds| serde_json::from_str(&bounds).ok()).unwrap_or_default();
+        bounds.push(expectation);
+        Ok(self.overrides([(EXPECT.into(), Json::Array(bounds).to_string())]))
     }
 
-    /// The scenario's own expectations. One that is invalid with them has none to name.
+    /// Lists the scenario's own expectations as omissions. The list is empty if the scenario is invalid with them.
     fn replaced_expectations(&self) -> Vec<Omission> {
         let has_any = Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says("expect"));
         let loaded = if has_any { load(self.sharing_source(), &self.set).ok() } else { None };
-        let all = loaded.and_then(|loaded| expectations(&loaded).ok()).unwrap_or_default();
-        all.iter()
+        let replaced = loaded.and_then(|loaded| expectations(&loaded).ok()).unwrap_or_default();
+        replaced
+            .iter()
             .map(|expectation| Omission::new(&expectation.text(0), "--require replaces the expectations", Excuse::User))
             .collect()
     }
 
     /// Ranks the settings of the [`Answer`](crate::Answer) by a metric, such as `put.latency.p99` or
-    /// `put.latency.p99 in before`, or along an axis, such as `nodes`. `highest NAME` and `lowest NAME` set the
-    /// direction of a metric. This ranking takes precedence over cost. An axis
-    /// must have been added before the call.
+    /// `put.latency.p99 in before`, or along an axis, such as `nodes`.
+    ///
+    /// `highest NAME` and `lowest NAME` set the direction of a metric. This ranking takes precedence over cost. An axis
+    /// must have been added before this call.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if there is no such metric or axis, if the axis varies cases or the load, or if a direction
+    ///   is given for an axis.
+    /// - [`Error::Scenario`] or [`Error::Memory`] as for [`validate`](Scenario::validate), if the name is not a metric
+    ///   and the scenario is loaded to look up its axes.
     pub fn rank_by(mut self, metric_or_axis: &str) -> Result<Scenario, Error> {
         self.goal.rank_by = Some(metric_or_axis.trim().into());
         self.order(|| Ok(self.clone().overrides([("expect".into(), "[]".into())]).campaign()?.loaded))?;
         Ok(self)
     }
 
-    /// Parses the ranking that `rank_by` requested. A name of both a metric and an axis means the metric.
+    /// Parses the ranking that `rank_by` requested. If a metric and an axis share the name, the metric wins.
     fn order(&self, loaded: impl FnOnce() -> Result<Loaded, Error>) -> Result<Option<RankBy>, Error> {
         let Some(text) = &self.goal.rank_by else { return Ok(None) };
-        let wrong = |reason: &str| Err(Error::input(format!("cannot rank by {text:?}: {reason}")));
+        let invalid = |reason: &str| Err(Error::input(format!("cannot rank by {text:?}: {reason}")));
         let (direction, name) = RankBy::direction(text);
-        let no_metric = match crate::scenario::metrics::query(name) {
+        let metric_error = match crate::scenario::metrics::query(name) {
             Ok(query) => {
                 return Ok(Some(RankBy::Metric {
                     prefers_more: direction.unwrap_or(query.metric.is_more_better()),
@@ -90,31 +103,33 @@ impl Scenario {
                 }));
             }
             Err(reason) if direction.is_some() => {
-                return wrong(&format!("only a metric takes `highest` or `lowest`: {reason}"));
+                return invalid(&format!("only a metric takes `highest` or `lowest`: {reason}"));
             }
             Err(reason) => reason.to_string(),
         };
         let loaded = loaded()?;
         let axes = &loaded.base.sweep.axes;
-        let called = axis_called(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
+        let axis_name = axis_called(&resolve_axis(text, &loaded.base), axes.iter().map(|axis| &*axis.name));
         let names: Vec<&str> = axes.iter().map(|axis| written_name(&axis.name)).collect();
-        match (axes.iter().position(|axis| Some(&*axis.name) == called), nearest(text, names.iter().copied())) {
-            (Some(at), _) if axes[at].cases => wrong("cases are no choice: all of them must pass"),
-            (Some(at), _) if Role::of(&axes[at]) == Role::Load => {
-                wrong("a load is no choice; without --by, the answer says between which loads a bound breaks")
+        match (axes.iter().position(|axis| Some(&*axis.name) == axis_name), nearest(text, names.iter().copied())) {
+            (Some(index), _) if axes[index].cases => invalid("cases are no choice: all of them must pass"),
+            (Some(index), _) if Role::of(&axes[index]) == Role::Load => {
+                invalid("a load is no choice; without --by, the answer says between which loads a bound breaks")
             }
-            (Some(at), _) => Ok(Some(RankBy::axis(&loaded, at))),
-            (None, Some(near)) => wrong(&format!("no such metric or axis; did you mean `{near}`?")),
-            (None, None) if names.is_empty() => wrong(&no_metric),
-            (None, None) => wrong(&format!("the axes are {}, and it is no metric: {no_metric}", names.join(", "))),
+            (Some(index), _) => Ok(Some(RankBy::axis(&loaded, index))),
+            (None, Some(suggestion)) => invalid(&format!("no such metric or axis; did you mean `{suggestion}`?")),
+            (None, None) if names.is_empty() => invalid(&metric_error),
+            (None, None) => invalid(&format!("the axes are {}, and it is no metric: {metric_error}", names.join(", "))),
         }
     }
 
-    /// Lets a sweep add seeds until the 95 % intervals of its headline latencies lie within `share` of their estimates,
-    /// such as 0.02. Each setting gets at least 40 seeds, or the scenario's number of seeds if that is larger. Also
-    /// sets the precision of [`nines`](Scenario::nines).
-    pub fn precision(mut self, share: f64) -> Scenario {
-        self.goal.precision = Some(share);
+    /// Makes a sweep add seeds until the 95 % intervals of its headline latencies lie within a fraction of their
+    /// estimates, such as 0.02.
+    ///
+    /// Each setting gets at least 40 seeds, or the scenario's number of seeds if that is larger. Also sets the
+    /// precision of [`nines`](Scenario::nines).
+    pub fn precision(mut self, fraction: f64) -> Scenario {
+        self.goal.precision = Some(fraction);
         self
     }
 
@@ -125,16 +140,47 @@ impl Scenario {
         self
     }
 
-    /// Finds the cheapest setting that meets all bounds, in memory. Only a setting that may be the answer gets more
-    /// than five seeds. A scenario without axes gets an axis with the usual choices of N, R and W.
+    /// Finds the cheapest setting that meets all bounds, in memory.
     ///
-    /// The status is `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
+    /// Only a setting that may become the recommendation gets more than five seeds. A scenario without axes gets an
+    /// axis with the usual choices of N, R and W. The status is `Passed` if some setting meets the bounds, `Violated`
+    /// if all fail, and otherwise `Inconclusive`.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`plan_choice`](Scenario::plan_choice) or [`Plan::sweep`].
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::Scenario;
+    ///
+    /// let scenario = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "400ms",
+    ///   "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "n": 3, "w": 2, "quorum": "strict" } },
+    ///   "network": { "client": "0s", "within_region": { "exponential": { "mean": "5ms" } } },
+    ///   "clients": [{ "rate": "500/s", "keys": 5, "mix": { "get": 1, "put": 1 } }]
+    /// }"#)?;
+    /// let scenario = scenario.axis("r", "cluster.replication.r", [1, 2])?;
+    /// let choice = scenario.require("stale.reads=0")?.budget(12).choose()?;
+    ///
+    /// // R = 1 is cheaper, but only R + W > N rules out stale reads.
+    /// let best = choice.answer().expect("a choice has an answer").best[0];
+    /// assert_eq!(choice.settings()[best].value("r"), Some("2"));
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn choose(&self) -> Result<Sweep, Error> {
         self.plan_choice()?.sweep()
     }
 
     /// Plans the runs of [`choose`](Scenario::choose) without simulating them, so that the caller can write them to a
     /// directory, estimate their cost or distribute them.
+    ///
+    /// # Errors
+    ///
+    /// - Any error of [`validate`](crate::Scenario::validate).
+    /// - [`Error::Input`] if there are no bounds, if a [`precision`](Scenario::precision) is set, or if the
+    ///   [`budget`](Scenario::budget) is below five seeds or allows more than a million runs.
     pub fn plan_choice(&self) -> Result<Plan, Error> {
         if self.goal.precision.is_some() {
             return Err(
@@ -171,55 +217,59 @@ impl Scenario {
             return Ok(self);
         }
         let replication = &probe.loaded.base.cluster.replication;
-        let own_levels =
+        let file_levels =
             [written(replication.r, replication.read_level), written(replication.w, replication.write_level)];
         let has_levels = replication.read_level.is_some() || replication.write_level.is_some();
         let unused = own_quorums(&probe.loaded.base).map(|(_, is_unused)| is_unused);
-        let is_fixed = [0, 1, 2].map(|at| unused[at] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[at]));
+        let is_fixed =
+            [0, 1, 2].map(|index| unused[index] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[index]));
         if replication.per_region.is_some() {
             let regions = crate::scenario::name_table::NameTable::of(&probe.loaded.base).regions.len();
-            return Ok(self.with_levels(regions, own_levels, [is_fixed[1], is_fixed[2]], cases));
+            return Ok(self.with_levels(regions, file_levels, [is_fixed[1], is_fixed[2]], cases));
         }
         let (config, _) = probe.config(0, probe.seeds.0).map_err(|reason| self.error(reason))?;
         let Replication { n, r, w, nodes, .. } = Replication::of(&config);
         let file_quorums = [n, r, w].map(u32::from);
-        let fitting = candidates(file_quorums, nodes as u32).into_iter();
-        let points = fitting.filter(|quorums| (0..3).all(|at| !is_fixed[at] || quorums[at] == file_quorums[at])).map(
-            |quorums| {
-                let value = |at: usize| match at {
-                    1 | 2 if quorums == file_quorums || is_fixed[at] => own_levels[at - 1].clone(),
-                    1 | 2 if has_levels => level_of(quorums[at], quorums[0]).map_or(json!(quorums[at]), Json::from),
-                    _ => json!(quorums[at]),
+        let feasible = candidates(file_quorums, nodes as u32).into_iter();
+        let points = feasible
+            .filter(|quorums| (0..3).all(|index| !is_fixed[index] || quorums[index] == file_quorums[index]))
+            .map(|quorums| {
+                let value = |index: usize| match index {
+                    1 | 2 if quorums == file_quorums || is_fixed[index] => file_levels[index - 1].clone(),
+                    1 | 2 if has_levels => {
+                        level_of(quorums[index], quorums[0]).map_or(json!(quorums[index]), Json::from)
+                    }
+                    _ => json!(quorums[index]),
                 };
-                let set: Json = (0..3).filter(|at| !is_fixed[*at]).map(|at| (QUORUM_PATHS[at], value(at))).collect();
+                let set: Json =
+                    (0..3).filter(|index| !is_fixed[*index]).map(|index| (QUORUM_PATHS[index], value(index))).collect();
                 json!({ "label": label(&[0, 1, 2].map(value)), "set": set })
-            },
-        );
+            });
         let axis = json!({ "name": CANDIDATES, "points": points.collect::<Json>() });
         Ok(self.with_axis(axis, cases))
     }
 
-    /// Replaces the sweep's axes by `axis`, followed by the axes in `cases`.
+    /// Replaces the sweep's axes with `axis`, followed by the axes in `cases`.
     fn with_axis(self, axis: Json, cases: &[Axis]) -> Scenario {
         let axes: Json = std::iter::once(axis).chain(cases.iter().map(Decode::encode)).collect();
         self.overrides([(AXES.into(), axes.to_string())])
     }
 
     /// Adds an axis of consistency levels that includes the scenario's own levels. Replication factors are not varied.
-    fn with_levels(self, regions: usize, written: [Json; 2], is_fixed: [bool; 2], cases: &[Axis]) -> Scenario {
+    fn with_levels(self, regions: usize, file_levels: [Json; 2], is_fixed: [bool; 2], cases: &[Axis]) -> Scenario {
         let paths = [QUORUM_PATHS[1], QUORUM_PATHS[2]];
-        let free: Vec<usize> = (0..2).filter(|at| !is_fixed[*at]).collect();
+        let free: Vec<usize> = (0..2).filter(|index| !is_fixed[*index]).collect();
         if free.is_empty() {
             return self;
         }
-        let pairs = levels(regions).into_iter().map(|pair| pair.map(Json::from)).chain([written]);
-        let pairs = pairs.map(|pair| free.iter().map(|at| pair[*at].clone()).collect::<Vec<Json>>());
+        let pairs = levels(regions).into_iter().map(|pair| pair.map(Json::from)).chain([file_levels]);
+        let pairs = pairs.map(|pair| free.iter().map(|index| pair[*index].clone()).collect::<Vec<Json>>());
         let pairs: BTreeMap<String, Vec<Json>> = pairs.map(|pair| (label(&pair), pair)).collect();
         let points = pairs.into_iter().map(|(label, pair)| {
-            let set: Json = free.iter().map(|at| paths[*at]).zip(pair).collect();
+            let set: Json = free.iter().map(|index| paths[*index]).zip(pair).collect();
             json!({ "label": label, "set": set })
         });
-        let name: Vec<&str> = free.iter().map(|at| ["read", "write"][*at]).collect();
+        let name: Vec<&str> = free.iter().map(|index| ["read", "write"][*index]).collect();
         self.with_axis(json!({ "name": name.join("_"), "points": points.collect::<Json>() }), cases)
     }
 
@@ -242,6 +292,7 @@ impl Scenario {
         self.sampled(campaign, sampling, budget)
     }
 
+    /// Sets the sampling rule, and extends the campaign's seeds to `budget` per setting.
     fn sampled(&self, mut campaign: Campaign, sampling: Sampling, budget: u64) -> Result<Campaign, Error> {
         if budget < SEEDS_MIN as u64 {
             return Err(self.error(format!("a budget of {budget} is too small: a verdict needs {SEEDS_MIN} seeds")));
@@ -257,6 +308,7 @@ impl Scenario {
         self.ranked(campaign)
     }
 
+    /// Applies the ranking that `rank_by` requested, and makes the runs store its metric.
     fn ranked(&self, mut campaign: Campaign) -> Result<Campaign, Error> {
         if self.goal.rank_by.is_some() && campaign.requirements.is_empty() {
             return Err(
@@ -267,8 +319,8 @@ impl Scenario {
         campaign.rank_by = self.order(|| Ok(campaign.loaded.clone()))?;
         if let Some(RankBy::Metric { query, .. }) = &mut campaign.rank_by {
             let parts = campaign.loaded.parts();
-            // Fault phases are not validated as windows. Without faults they simply give no ranking, and the answer
-            // says so.
+            // Fault phases are not validated as windows. Without faults they simply give no ranking, and the
+            // recommendation says so.
             let window = query.narrow.window.clone().filter(|name| !PHASES.contains(&name.as_str()));
             let narrow = crate::check::expectation::Narrow { window, ..query.narrow.clone() };
             parts
@@ -283,13 +335,14 @@ impl Scenario {
 
 /// Returns notices about client groups that set their own N, R or W, which the candidates therefore do not vary.
 fn kept_quorums(loaded: &Loaded) -> Vec<String> {
-    let kept = own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
+    let fixed =
+        own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
     let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
         let names = truncated_list(groups.iter().copied(), 4);
         let options: Vec<_> = groups.iter().map(|group| format!("--set clients.{group}.{field}=null")).collect();
         format!("clients {names} keep their own `{field}` in every candidate; `{}` lets it vary", options.join(" "))
     };
-    kept.map(notice).collect()
+    fixed.map(notice).collect()
 }
 
 /// Formats a candidate as `3/one/quorum`. A level without a name is called `own`, since it can only come from the

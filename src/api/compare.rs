@@ -9,7 +9,7 @@ use crate::results::files::pretty;
 use crate::results::journal::FINISHED;
 use crate::view::ci;
 
-/// Options of [`Results::compare_with`].
+/// Options for [`Results::compare_with`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct CompareOptions {
@@ -27,24 +27,51 @@ impl Results {
     /// Finds the regressions and improvements of `new` relative to these results. Nothing is simulated.
     ///
     /// # Errors
-    /// The two results have no setting in common, or a file is damaged.
+    ///
+    /// - [`Error::Input`] if the two results have no setting in common.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::{Scenario, Status};
+    ///
+    /// let scenario = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "1s",
+    ///   "cluster": { "nodes": 3, "replication": { "r": 2, "w": 2, "quorum": "strict" } },
+    ///   "network": { "client": "1ms", "within_region": { "exponential": { "mean": "10ms" } } },
+    ///   "clients": [{ "rate": "40/s", "mix": { "write_then_read": 1 } }]
+    /// }"#)?.seeds(5);
+    /// let old = scenario.sweep()?;
+    /// let new = scenario.set("cluster.replication.r", 1)?.sweep()?;
+    ///
+    /// // R + W no longer exceeds N, so the guarantee against stale reads is lost.
+    /// assert_eq!(old.compare(&new)?.status(), Status::Violated);
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn compare(&self, new: &Results) -> Result<Changes, Error> {
         self.compare_with(new, &CompareOptions::default())
     }
 
-    /// Compares `new` with these results, like [`compare`](Results::compare), with options.
+    /// Like [`compare`](Results::compare), with options.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`compare`](Results::compare), or [`Error::Input`] if the tolerance is not between 0 and 1.
     pub fn compare_with(&self, new: &Results, options: &CompareOptions) -> Result<Changes, Error> {
         if !(0.0..=1.0).contains(&options.tolerance) {
             return Err(Error::input("the tolerance must be from 0% to 100%, like 5% or 0.05"));
         }
-        let journal =
-            |of: &Results| of.file_names().find(|name| *name == FINISHED).map(|name| of.file(name)).transpose();
+        let journal = |results: &Results| {
+            results.file_names().find(|name| *name == FINISHED).map(|name| results.file(name)).transpose()
+        };
         let journals = [journal(self)?, journal(new)?];
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
         let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
             let partial = results.manifest.partial.as_ref()?;
-            let what = format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
-            Some(Omission::new(&what, "the results are partial", Excuse::User))
+            let description =
+                format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
+            Some(Omission::new(&description, "the results are partial", Excuse::User))
         });
         let missing = Vec::from_iter(missing);
         let old = Side::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
@@ -56,29 +83,29 @@ impl Results {
 }
 
 impl Changes {
-    /// The comparison as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the comparison as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         crate::view::terminal::changes(self, crate::view::terminal::Verbosity::Answer, width)
     }
 
-    /// The comparison with all rows and replay commands, as `--details` prints it.
+    /// Returns the comparison with all rows and replay commands, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
         crate::view::terminal::changes(self, crate::view::terminal::Verbosity::Details, width)
     }
 
-    /// All fields, the status and the statement as JSON.
+    /// Returns all fields, the status and the statement as JSON.
     pub fn json(&self) -> String {
         pretty(&self.encode())
     }
 
-    /// Markdown for a pull request, with the verdict first.
+    /// Returns a Markdown report for a pull request, with the verdict first.
     pub fn markdown(&self) -> String {
         ci::changes::markdown(self)
     }
 
-    /// JUnit XML for CI systems, with a test case for each row.
+    /// Returns a JUnit XML report for CI systems, with a test case for each row.
     pub fn junit(&self) -> String {
         ci::changes::suite(self).xml()
     }

@@ -1,4 +1,4 @@
-//! Estimates the CPU time of a plan on this machine, by timing ("rehearsing") the beginnings of some runs.
+//! Estimates the CPU time of a plan on this machine by timing the start of some runs.
 
 use super::{Error, Job, Plan};
 use crate::campaign::aggregate::Record;
@@ -8,13 +8,13 @@ use crate::kernel::time::{SimTime, Span};
 use crate::scenario::build::run_config;
 use crate::scenario::spec::{Map, Spec};
 
-/// How long a run is timed after its set-up, in seconds.
+/// How long a run is timed after its setup, in seconds.
 const REHEARSAL: f64 = 0.2;
 
 /// A run that ends within this number of seconds is timed again, because the first attempt finds the caches cold.
 const BRIEF: f64 = 0.02;
 
-/// The largest number of settings that are timed. Each other setting takes its cost per unit of work from the nearest
+/// The maximum number of settings that are timed. Every other setting takes its cost per unit of work from the nearest
 /// timed setting.
 const SETTINGS: usize = 8;
 
@@ -23,7 +23,7 @@ pub(super) struct Cost {
     /// The number of operations; `None` if it depends on latency.
     pub operations: Option<f64>,
     pub cpu_s: f64,
-    /// The number of settings that were timed; `took_s` is the time that this took.
+    /// The number of settings that were timed, which took `elapsed_s` seconds.
     pub rehearsed: usize,
     pub took_s: f64,
 }
@@ -32,12 +32,12 @@ pub(super) struct Cost {
 #[derive(Clone, Copy)]
 struct RunCost {
     set_up: f64,
-    /// The seconds that the amount of work in `work` takes, without the set-up.
+    /// The seconds that `work` units take, excluding the setup.
     rest: f64,
     work: f64,
 }
 
-/// The quantity that a run's cost grows with: the operations before `until`, or the virtual milliseconds if the
+/// Returns the quantity that a run's cost grows with: the operations before `until`, or the virtual milliseconds if the
 /// operations are few or their number is unknown.
 fn work(config: &RunConfig, until: SimTime) -> f64 {
     let end = config.duration.map_or(until, |duration| until.min(duration));
@@ -51,63 +51,68 @@ fn work(config: &RunConfig, until: SimTime) -> f64 {
 impl Cost {
     pub fn estimate(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, Error> {
         let campaign = &plan.campaign;
-        let since = clock();
+        let start = clock();
         let mut runs = vec![0.0; campaign.loaded.settings.len()];
         for job in jobs {
             runs[job.setting] += 1.0;
         }
         let settings: Vec<usize> = (0..runs.len()).filter(|&setting| runs[setting] > 0.0).collect();
-        let rehearsed = settings.len().min(SETTINGS);
-        let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, rehearsed, took_s: 0.0 };
-        for part in 0..rehearsed {
-            let part = &settings[part * settings.len() / rehearsed..(part + 1) * settings.len() / rehearsed];
-            let price = run_cost(plan, part[part.len() / 2], clock)?;
+        let timed_settings = settings.len().min(SETTINGS);
+        let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, rehearsed: timed_settings, took_s: 0.0 };
+        for part in 0..timed_settings {
+            let part = &settings[part * settings.len() / timed_settings..(part + 1) * settings.len() / timed_settings];
+            let sample = run_cost(plan, part[part.len() / 2], clock)?;
             for &setting in part {
                 let (config, _) =
                     campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
                 let operations = config.operations_before(config.duration.unwrap_or(SimTime::MAX));
-                cost.operations = cost.operations.zip(operations).map(|(all, of_run)| all + runs[setting] * of_run);
-                let times = if price.work > 0.0 { work(&config, SimTime::MAX) / price.work } else { 1.0 };
-                cost.cpu_s += runs[setting] * (price.set_up + price.rest * times);
+                cost.operations =
+                    cost.operations.zip(operations).map(|(total, per_run)| total + runs[setting] * per_run);
+                let scale = if sample.work > 0.0 { work(&config, SimTime::MAX) / sample.work } else { 1.0 };
+                cost.cpu_s += runs[setting] * (sample.set_up + sample.rest * scale);
             }
         }
-        Ok(Cost { took_s: clock() - since, ..cost })
+        Ok(Cost { took_s: clock() - start, ..cost })
     }
 }
 
-/// Times the beginning of a run. Returns the seconds of set-up, the seconds after the set-up, and the virtual time
-/// reached (`None` if the run finished).
+/// Times the start of a run. Returns the seconds of setup, the seconds after the setup, and the virtual time reached
+/// (`None` if the run finished).
 fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
-    let since = clock();
-    let mut begun = None;
+    let start = clock();
+    let mut setup_end = None;
     let mut last = (0.0, SimTime::ZERO);
     let result = simulate_while(config, 0, &plan.campaign.checks, true, Vec::new(), &mut |now| {
         last = (clock(), now);
-        last.0 - *begun.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
+        last.0 - *setup_end.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
     });
-    let begun = begun.unwrap_or(since);
-    let is_over = result.map(|result| Record::of(config, &result)).is_some();
-    if is_over { (begun - since, clock() - begun, None) } else { (begun - since, last.0 - begun, Some(last.1)) }
+    let setup_end = setup_end.unwrap_or(start);
+    let is_finished = result.map(|result| Record::of(config, &result)).is_some();
+    if is_finished {
+        (setup_end - start, clock() - setup_end, None)
+    } else {
+        (setup_end - start, last.0 - setup_end, Some(last.1))
+    }
 }
 
 fn run_cost(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<RunCost, Error> {
     let campaign = &plan.campaign;
-    let once = || {
-        let since = clock();
+    let measure = || {
+        let start = clock();
         let (config, _) = campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
-        let built = clock() - since;
-        let (set_up, rest, reached) = rehearse(plan, &config, clock);
-        Ok::<_, Error>((config, built + set_up, rest, reached))
+        let build_s = clock() - start;
+        let (setup_s, run_s, reached) = rehearse(plan, &config, clock);
+        Ok::<_, Error>((config, build_s + setup_s, run_s, reached))
     };
-    let first = once()?;
-    let (config, set_up, mut rest, reached) = if first.1 + first.2 < BRIEF { once()? } else { first };
+    let first = measure()?;
+    let (config, setup_s, mut run_s, reached) = if first.1 + first.2 < BRIEF { measure()? } else { first };
     let total_work = work(&config, SimTime::MAX);
     if let Some((reached, duration)) = reached.zip(config.duration) {
-        rest *= total_work / work(&config, reached).max(total_work * 1e-9);
-        let quiet = (duration + config.settle).since(reached.max(duration));
-        rest += quiet_seconds(plan, &campaign.loaded.settings[setting].spec, quiet, clock)?;
+        run_s *= total_work / work(&config, reached).max(total_work * 1e-9);
+        let idle_time = (duration + config.settle).since(reached.max(duration));
+        run_s += quiet_seconds(plan, &campaign.loaded.settings[setting].spec, idle_time, clock)?;
     }
-    Ok(RunCost { set_up, rest, work: total_work })
+    Ok(RunCost { set_up: setup_s, rest: run_s, work: total_work })
 }
 
 /// Estimates the seconds needed to simulate the cluster for the virtual `time`, without clients and faults.
@@ -121,7 +126,7 @@ fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) 
     let idle = Spec { clients, script, windows, chaos: None, failures: None, settle: time, ..spec.clone() };
     let idle = Spec { duration: Some(Span(1)), warmup: Span::ZERO, ..idle };
     let built = run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files)
-        .map_err(|wrong| plan.scenario.error(wrong.join("\n")))?;
+        .map_err(|errors| plan.scenario.error(errors.join("\n")))?;
     let (_, seconds, reached) = rehearse(plan, &built.config, clock);
     Ok(seconds * reached.map_or(1.0, |reached| time.as_ms() / reached.as_ms()))
 }

@@ -10,15 +10,18 @@ use crate::results::files::NewFile;
 use crate::scenario::rewrite::with_files_renamed;
 
 impl Scenario {
-    /// The files to write for the scenario `json` at `path`, beginning with the scenario itself. The new scenario
-    /// refers to this scenario's data files. Data files of stored results are not at their original paths, so they are
-    /// copied beside it.
+    /// Returns the files to write for the scenario `json` at `path`, starting with the scenario itself. The new
+    /// scenario refers to this scenario's data files. Data files of stored results are not at their original paths, so
+    /// they are copied beside it.
     pub(super) fn derived_files(&self, path: &Path, json: &str) -> Vec<NewFile> {
-        let from = folder_of(Path::new(self.source.name())).filter(|from| Some(from) != folder_of(path).as_ref());
+        let source_dir =
+            folder_of(Path::new(self.source.name())).filter(|source_dir| Some(source_dir) != folder_of(path).as_ref());
         let mut copies = BTreeMap::new();
         let json = with_files_renamed(json, |file| {
             if self.stored.is_none() {
-                return from.as_ref().map_or(file.into(), |from| from.join(file).to_string_lossy().into());
+                return source_dir
+                    .as_ref()
+                    .map_or(file.into(), |source_dir| source_dir.join(file).to_string_lossy().into());
             }
             // The parameter of a policy may also be called `file`.
             let Ok(bytes) = self.source.file(file) else { return file.into() };

@@ -1,4 +1,4 @@
-//! The source of a scenario that the program has made from another.
+//! The source of a scenario that was generated from another scenario.
 
 use std::sync::Arc;
 

@@ -21,36 +21,60 @@ use crate::scenario::spec::{Arrival, Expectation, Must};
 use crate::scenario::{Draft, Loaded, metrics};
 use crate::workload::config::Arrival::Closed;
 
-/// The drills for a scenario's cluster: an ordinary sweep with an axis of cases.
+/// The drills for a scenario's cluster, in the form of an ordinary sweep with an axis of cases.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "10/s" }]
+/// }"#)?;
+/// let drills = scenario.drills(&["node-down=10s"])?;
+///
+/// // The sweep has one setting for the drill, and one for the fault-free baseline.
+/// assert_eq!(drills.scenario().validate()?.setting_count(), 2);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct Drills {
     scenario: Scenario,
-    /// The expected operations of all drills with one seed; `rate` is the operations per second at full load.
+    /// The expected number of operations in all drills with one seed.
     operations: f64,
+    /// The operations per second at full load.
     rate: f64,
 }
 
 impl Scenario {
-    /// The names of all drills.
+    /// Returns the names of all drills.
     pub fn drill_names() -> impl Iterator<Item = &'static str> + Clone {
         drills::names()
     }
 
-    /// Replaces the script, the times and the axes by drills. `names` selects drills, as `node-down` or
-    /// `node-down=10min`; an empty list selects the default drills that apply to the cluster. Bounds stay, and must
-    /// hold in each drill.
+    /// Replaces the script, the times and the axes with drills. Bounds are kept, and must hold in each drill.
+    ///
+    /// `names` selects drills, as in `node-down` or `node-down=10min`. An empty list selects the default drills that
+    /// apply to the cluster. See [`Drills`] for an example.
     ///
     /// # Errors
-    /// The scenario is invalid or has no clients, or a named drill is unknown or does not apply.
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if a named drill is unknown, malformed or does not apply, if the scenario has no clients or
+    ///   has a trace that does not loop, or if an override sets a field that drills replace.
+    /// - [`Error::Interrupted`] or [`Error::Bug`] if the short run that measures the clients' request rate is cancelled
+    ///   or panics.
     pub fn drills(&self, names: &[&str]) -> Result<Drills, Error> {
-        let named = drills::parse(names.iter().copied()).map_err(|error| Error::input(error.to_string()))?;
+        let requested = drills::parse(names.iter().copied()).map_err(|error| Error::input(error.to_string()))?;
         let is_replaced = |path: &str| REPLACED.iter().any(|field| path.split('.').next() == Some(field));
         if let Some((path, _)) = self.set.iter().find(|(path, _)| is_replaced(path)) {
             return Err(self.error(format!("{path}: drills replace this field; NAME=10min sets the length of one")));
         }
         // Bounds that were given for the drills are not checked against the script of the file.
-        let (required, set): (Vec<_>, Vec<_>) = self.set.iter().cloned().partition(|(path, _)| path == "expect");
-        let scenario = Scenario { set, ..self.clone() };
+        let (required, other_overrides): (Vec<_>, Vec<_>) =
+            self.set.iter().cloned().partition(|(path, _)| path == "expect");
+        let scenario = Scenario { set: other_overrides, ..self.clone() };
         let (loaded, _) = scenario.loaded()?;
         scenario.refuse_unsteady_load(&loaded)?;
         let file = Draft::read(scenario.sharing_source(), &scenario.set)?.to_json();
@@ -58,14 +82,18 @@ impl Scenario {
         let (config, _) = fault_free.config(0, fault_free.seeds.0).map_err(|reason| self.error(reason))?;
         let subject =
             Subject::new(&loaded.base, &fault_free.loaded.files, &config, scenario.rates(&fault_free, &config)?);
-        let keeps: Vec<bool> =
+        let is_kept: Vec<bool> =
             if required.is_empty() { loaded.base.expect.iter().map(is_bound).collect() } else { Vec::new() };
-        let written = drills::write(&subject, file, &keeps, &named).map_err(|error| self.error(error.to_string()))?;
-        let left_out =
-            if required.is_empty() { left_out(&loaded).map_err(|why| self.error(why))? } else { self.left_out.clone() };
-        let scenario = self.with_text(format!("{}-drills.json", loaded.name), written.text).overrides(required);
+        let generated =
+            drills::write(&subject, file, &is_kept, &requested).map_err(|error| self.error(error.to_string()))?;
+        let left_out = if required.is_empty() {
+            left_out(&loaded).map_err(|reason| self.error(reason))?
+        } else {
+            self.left_out.clone()
+        };
+        let scenario = self.with_text(format!("{}-drills.json", loaded.name), generated.text).overrides(required);
         let scenario = Scenario { left_out, ..scenario };
-        Ok(Drills { scenario, operations: written.operations, rate: written.rate })
+        Ok(Drills { scenario, operations: generated.operations, rate: generated.rate })
     }
 
     fn refuse_unsteady_load(&self, loaded: &Loaded) -> Result<(), Error> {
@@ -91,7 +119,7 @@ impl Scenario {
         Scenario { set: Vec::new(), ..self.clone() }.with_source(source)
     }
 
-    /// Plans a run of a few seconds of the cluster without faults.
+    /// Plans a fault-free run of the cluster that lasts a few seconds.
     fn fault_free(&self, mut file: Json) -> Result<Campaign, Error> {
         drills::remove_faults(&mut file, &[]);
         file["warmup"] = "1s".into();
@@ -100,19 +128,19 @@ impl Scenario {
         self.with_text(self.source.name().into(), file.to_string()).campaign()
     }
 
-    /// The operations per second of each client group. The rate of closed-loop clients depends on latency, so it is
-    /// measured.
+    /// Returns the operations per second of each client group. The rate of closed-loop clients depends on latency, so
+    /// it is measured.
     fn rates(&self, fault_free: &Campaign, config: &RunConfig) -> Result<Vec<f64>, Error> {
-        let given = fault_free.loaded.base.clients.iter().map(|group| match &group.arrival {
+        let configured = fault_free.loaded.base.clients.iter().map(|group| match &group.arrival {
             Arrival::Open(open) => Some(open.rate.per_second()),
             Arrival::Closed(_) | Arrival::Trace(_) => None,
         });
-        if let Some(rates) = given.clone().collect() {
+        if let Some(rates) = configured.clone().collect() {
             return Ok(rates);
         }
         let run = self.host.simulate(config, 0, &Default::default(), true, None)?;
         let measured = run.measured.expect("it has kept its numbers");
-        let of_group = |number: u16| {
+        let measured_rate = |number: u16| {
             let scope = Scope { client: Some(GroupId(number)), ..Scope::default() };
             let rate = measured.value(&Metric::Rate(MetricOp::Ops), &scope).number().unwrap_or(0.0);
             let group = &config.groups[usize::from(number)];
@@ -125,20 +153,20 @@ impl Scenario {
                 _ => round_significant(rate / group.operations_per_arrival(), 3).max(1e-3),
             }
         };
-        Ok(given.zip(0..).map(|(rate, number)| rate.unwrap_or_else(|| of_group(number))).collect())
+        Ok(configured.zip(0..).map(|(rate, number)| rate.unwrap_or_else(|| measured_rate(number))).collect())
     }
 }
 
-/// The expectations and the steps of a scenario that its drills do not have.
+/// Lists the expectations and steps of a scenario that its drills omit.
 fn left_out(loaded: &Loaded) -> Result<Vec<Omission>, String> {
     const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
-    let all = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(written, _)| !is_bound(written));
-    let omitted = all.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, Excuse::Design));
+    let dropped = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(spec, _)| !is_bound(spec));
+    let omitted = dropped.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, Excuse::Design));
     Ok(omitted.chain(Omission::of_steps(&loaded.base, BECAUSE)).collect())
 }
 
-/// Whether an expectation is a requirement that applies under any script. Other expectations describe the effects of
-/// the file's own script.
+/// Returns whether an expectation is a requirement that applies under any script. Other expectations describe the
+/// effects of the file's own script.
 fn is_bound(expectation: &Expectation) -> bool {
     let Expectation { window, step, where_, versus, along, at_least, above, at_most, below, equals, .. } = expectation;
     let is_built_in = |window: &str| ["all", "before", "during", "after", "settle", "recovery"].contains(&window);
@@ -159,44 +187,50 @@ fn is_bound(expectation: &Expectation) -> bool {
     let best = if metric.is_more_better() { 1.0 } else { 0.0 };
     let is_best =
         |value: &Option<_>| value.as_ref().is_some_and(|value| metrics::in_unit(metric.unit(), value) == Ok(best));
-    let is_on_the_good_side = match equals {
+    let is_desirable = match equals {
         Some(equals) => equals.as_slice().iter().all(is_best),
         None => lower != upper && lower == metric.is_more_better(),
     };
-    is_general
-        && is_on_the_good_side
-        && !matches!(metric, Metric::Nines(_))
-        && !metric.to_string().starts_with("movement.")
+    is_general && is_desirable && !matches!(metric, Metric::Nines(_)) && !metric.to_string().starts_with("movement.")
 }
 
 impl Drills {
-    /// The drills as a scenario, which can be used like any other.
+    /// Returns the drills as a scenario, which can be used like any other.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
     }
 
-    /// A sentence for the expectations that the drills lack, if there are any.
+    /// Returns sentences that describe the expectations that the drills omit.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
         crate::view::omissions::sentences(&self.scenario.left_out)
     }
 
-    /// The drills as the text of a scenario file. If the file will be saved in another directory, `files_in` names the
-    /// directory of its data files.
+    /// Returns the drills as the text of a scenario file. If the file will be saved in another directory, `files_in`
+    /// names the directory of its data files.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the generated scenario cannot be read with its overrides.
     pub fn json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         Ok(rewritten(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
     }
 
-    /// Estimates the CPU seconds of one seed from the beginning of the first drill. `clock` returns the seconds since
-    /// any fixed moment.
+    /// Estimates the CPU seconds for one seed by timing the start of the first drill. `clock` returns the seconds since
+    /// any fixed instant.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`], [`Error::Memory`] or [`Error::Input`] if the generated scenario does not
+    /// [`validate`](Scenario::validate).
     pub fn cpu_seconds(&self, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
         const REHEARSAL: f64 = 0.3;
         let campaign = self.scenario.campaign()?;
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.error(reason))?;
-        let since = clock();
-        let seen =
-            crate::campaign::runs::simulate::rehearse(&config, &campaign.checks, |_| clock() - since > REHEARSAL);
-        let seen = seen.min(config.duration.unwrap_or(seen)).as_ms() / 1e3;
-        Ok((clock() - since) * self.operations / (self.rate * seen).max(1.0))
+        let start = clock();
+        let simulated =
+            crate::campaign::runs::simulate::rehearse(&config, &campaign.checks, |_| clock() - start > REHEARSAL);
+        let simulated = simulated.min(config.duration.unwrap_or(simulated)).as_ms() / 1e3;
+        Ok((clock() - start) * self.operations / (self.rate * simulated).max(1.0))
     }
 }

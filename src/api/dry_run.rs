@@ -22,7 +22,7 @@ use crate::view::terminal;
 pub struct DryRun<'a> {
     plan: &'a Plan,
     shard: Option<Shard>,
-    /// The number of runs to simulate if the whole budget is used; `least` counts only the first round.
+    /// The number of runs to simulate if the whole budget is used. `min_runs` counts only the first round.
     runs: usize,
     least: usize,
     /// The number of runs that can be reused from finished results.
@@ -33,8 +33,13 @@ pub struct DryRun<'a> {
 }
 
 impl Plan {
-    /// Estimates the cost by timing the beginnings of some runs. `clock` returns the seconds since any fixed moment,
-    /// preferably of CPU time.
+    /// Estimates the cost of the sweep or of one shard by timing the start of some runs. `clock` returns the seconds
+    /// since any fixed instant, preferably in CPU time.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if a run cannot be configured, or if a shard is given for a sweep that adds seeds
+    /// adaptively.
     pub fn dry_run(&self, shard: Option<Shard>, clock: &dyn Fn() -> f64) -> Result<DryRun<'_>, Error> {
         shard.map(|_| self.refuse_shards()).transpose()?;
         self.estimate(shard, None, clock)
@@ -42,6 +47,10 @@ impl Plan {
 
     /// Estimates the cost of the whole sweep, without the runs that it would reuse from finished results in
     /// `destination`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if a run cannot be configured.
     pub fn dry_run_into(
         &self,
         destination: impl Into<Destination>,
@@ -59,7 +68,7 @@ impl Plan {
         let is_stored = |job: &Job| earlier.as_ref().is_some_and(|earlier| earlier.has(job.setting as u32, job.seed));
         let (stored, jobs): (Vec<Job>, Vec<Job>) =
             self.jobs_of(shard, &Aggregate::default()).into_iter().partition(is_stored);
-        let least = self
+        let min_runs = self
             .round(shard, &Aggregate::default(), &mut Rounds::default())?
             .iter()
             .filter(|job| !is_stored(job))
@@ -70,7 +79,7 @@ impl Plan {
             plan: self,
             shard,
             runs: jobs.len(),
-            least,
+            least: min_runs,
             stored: stored.len(),
             threads,
             cost,
@@ -80,14 +89,15 @@ impl Plan {
 }
 
 impl DryRun<'_> {
-    /// The estimated wall time in seconds. A sweep that adds seeds adaptively is assumed to use its whole budget.
+    /// Returns the estimated wall time in seconds. A sweep that adds seeds adaptively is assumed to use its whole
+    /// budget.
     pub fn seconds(&self) -> f64 {
         // More threads than cores or runs are of no use.
         self.cost.cpu_s / self.threads.min(Threads(0).threads()).min(self.runs).max(1) as f64
     }
 
-    /// Replaces the estimate by the cost of drills for one seed. Drills end with their recovery, long before their
-    /// `duration`.
+    /// Replaces the estimate with one based on the cost of the drills for one seed. Drills end with their recovery,
+    /// long before their `duration`.
     pub(crate) fn of_drills(self, cpu_seconds: f64) -> Self {
         let cpu_s = cpu_seconds * self.runs as f64 / self.plan.setting_count() as f64;
         DryRun { cost: Cost { cpu_s, rehearsed: 1, ..self.cost }, may_end_early: true, ..self }
@@ -97,7 +107,7 @@ impl DryRun<'_> {
         self.seconds() * self.least as f64 / self.runs.max(1) as f64
     }
 
-    /// The plan as JSON, for results that would go to the directory `out`.
+    /// Returns the plan as JSON, for results that would go to the directory `out`.
     pub fn json(&self, out: &Path) -> String {
         let loaded = &self.plan.campaign.loaded;
         let (first, last) = self.plan.campaign.seeds;
@@ -119,7 +129,7 @@ impl DryRun<'_> {
         }))
     }
 
-    /// The plan as text with ANSI styles, for results that would go to the directory `out`.
+    /// Returns the plan as text with ANSI styles, for results that would go to the directory `out`.
     pub fn text(&self, out: &Path) -> String {
         let DryRun { plan, runs, threads, cost, .. } = self;
         let (first, last) = plan.campaign.seeds;
@@ -128,9 +138,9 @@ impl DryRun<'_> {
             let _ = writeln!(text, "  skipped {}: {}", describe(&skipped.values), skipped.because);
         }
         let seeds = if first == last { format!("seed {first}") } else { format!("seeds {first} to {last}") };
-        let part =
-            self.shard.map(Shard::pair).map_or(String::new(), |(number, of)| format!(", shard {number} of {of}"));
-        let (runs, about, rule) = match plan.campaign.sampling {
+        let shard =
+            self.shard.map(Shard::pair).map_or(String::new(), |(number, count)| format!(", shard {number} of {count}"));
+        let (runs, qualifier, rule) = match plan.campaign.sampling {
             Sampling::Fixed => (runs.to_string(), "about", ""),
             Sampling::Choice => (format!("{} to {runs}", self.least), "up to", " while a verdict is open"),
             Sampling::Precision { .. } => {
@@ -139,37 +149,40 @@ impl DryRun<'_> {
         };
         let stored = if self.stored > 0 { format!("; {} more are done", self.stored) } else { String::new() };
         let settings = pluralize(plan.setting_count(), "setting");
-        let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{part}){stored}");
+        let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{shard}){stored}");
         let operations = match cost.operations {
             Some(operations) if self.may_end_early => format!("up to {}", humanize::compact_number(operations)),
-            Some(operations) => format!("{about} {}", humanize::compact_number(operations)),
+            Some(operations) => format!("{qualifier} {}", humanize::compact_number(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };
         let _ = writeln!(text, "  operations  {operations}");
         let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(humanize::duration_ms);
-        let seen = pluralize(cost.rehearsed, "setting");
-        let took = cost.took_s;
-        let _ = writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the beginning of {seen} ({took:.1} s)");
-        let least = humanize::duration_ms(self.least_seconds() * 1e3);
-        let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
+        let timed = pluralize(cost.rehearsed, "setting");
+        let elapsed = cost.took_s;
+        let _ = writeln!(
+            text,
+            "  CPU time    {qualifier} {cpu}: an estimate, from the beginning of {timed} ({elapsed:.1} s)"
+        );
+        let min_wall = humanize::duration_ms(self.least_seconds() * 1e3);
+        let wall = if self.least < self.runs { format!("{min_wall} to {wall}") } else { wall };
         format!("{text}  wall time   about {wall} with {threads} at a time\n  results     {}\n", out.display())
     }
 }
 
-/// The settings of a sweep, a row each.
+/// Formats the settings of a sweep as a table, with one row each.
 fn table(plan: &Plan) -> String {
     let settings = plan.campaign.loaded.settings.iter();
     let rows: Vec<Vec<String>> = settings
         .zip(&plan.replication)
-        .map(|(setting, of)| {
-            let quorum = match of.quorum {
+        .map(|(setting, replication)| {
+            let quorum = match replication.quorum {
                 Quorum::Strict => "strict",
                 Quorum::Sloppy => "sloppy",
             };
-            let quorums = [of.n, of.r, of.w].map(|number| number.to_string());
+            let quorums = [replication.n, replication.r, replication.w].map(|number| number.to_string());
             let mut cells = of_setting(setting);
             cells.extend(quorums);
-            cells.extend([quorum.to_string(), of.nodes.to_string()]);
+            cells.extend([quorum.to_string(), replication.nodes.to_string()]);
             cells
         })
         .collect();

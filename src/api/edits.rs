@@ -1,4 +1,4 @@
-//! Finishes figures for a paper: labels, styles, axes and references.
+//! Edits figures for publication: labels, styles, axes and reference curves.
 
 use std::collections::BTreeSet;
 
@@ -12,16 +12,17 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::show::options::{AxisChange, StyleChange};
 use crate::view::figures::finish::{rename, restyle, split_rule};
 
-/// More points of one setting are the corners of a curve.
+/// The maximum number of markers for one setting. A series with more points is treated as a curve.
 const MARKS_MAX: usize = 100;
 
-/// Changes to figures, spelled as the options of `plot`.
+/// Edits to figures, in the syntax of the options of `plot`.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FigureEdits {
     /// `OLD=NEW` for each label, or part of one, to replace. The name of a metric stands for its label.
     pub rename: Vec<String>,
-    /// `LABEL=STYLE` for each label whose lines get another colour, mark or dashes, like `hedged=green,square,dashed`.
+    /// `LABEL=STYLE` for each label whose lines get another colour, marker or dash pattern, such as
+    /// `hedged=green,square,dashed`.
     pub style: Vec<String>,
     /// The scale of the horizontal axis, its limits, or both: `log`, `0..50`, `log,0.01%..100%`.
     pub x_axis: Option<String>,
@@ -34,7 +35,12 @@ pub struct FigureEdits {
 }
 
 impl FigureEdits {
-    /// Applies the edits to the figures, and returns notices for the user. Each edit must apply to at least one figure.
+    /// Applies the edits to the figures, and returns notices for the user.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if an edit or a reference file is malformed, if an edit applies to none of the figures,
+    /// or if a title is given for several figures.
     pub fn apply<'a>(&self, figures: impl IntoIterator<Item = &'a mut Figure>) -> Result<Vec<String>, Error> {
         let mut figures = figures.into_iter().collect::<Vec<_>>();
         let mut notices = Vec::new();
@@ -48,10 +54,10 @@ impl FigureEdits {
         }
         self.apply_names(&mut figures)?;
         self.apply_title(&mut figures)?;
-        // A rule may also have the new name of a line.
+        // A rule may also refer to a line by its new name.
         restyle_all(&mut figures, &mut styles);
-        if let Some(idle) = styles.first() {
-            return Err(Error::input(format!("--style: {}", no_line(&idle.label, &mut figures))));
+        if let Some(unused) = styles.first() {
+            return Err(Error::input(format!("--style: {}", no_line(&unused.label, &mut figures))));
         }
 
         let labels = labels(&mut figures).concat();
@@ -123,23 +129,23 @@ fn with_step_label(rule: &str, figures: &[&mut Figure]) -> Option<String> {
     Some(format!("{label}={new}"))
 }
 
-/// Applies the changes, and keeps only those that no line has taken.
+/// Applies the changes, and leaves only those that matched no line in `changes`.
 pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleChange>) {
     changes.retain(|change| {
-        let mut is_taken = false;
+        let mut has_matched = false;
         for figure in figures.iter_mut() {
-            is_taken |= restyle(&mut figure.drawing, change);
+            has_matched |= restyle(&mut figure.drawing, change);
         }
-        !is_taken
+        !has_matched
     });
 }
 
-/// The number of marks beyond the limits of the axes.
+/// Counts the markers that lie beyond the limits of the axes.
 fn marks_outside(figure: &Figure) -> usize {
     let data: Vec<DataRecord> = figure.drawing.data();
     let mut count = 0;
     for line in data.chunk_by(|datum, next| datum.panel == next.panel && datum.series == next.series) {
-        // The corners of a curve are no marks. A reader sees that it is cut.
+        // The vertices of a curve are not markers, and a reader can see that the curve is clipped.
         let is_curve = line.len() > MARKS_MAX && line.iter().all(|datum| datum.setting == line[0].setting);
         if !is_curve {
             count += line.iter().filter(|datum| datum.x.is_out_of_range || datum.y.is_out_of_range).count();
@@ -148,7 +154,7 @@ fn marks_outside(figure: &Figure) -> usize {
     count
 }
 
-/// Says that no line has a label, and which they have.
+/// Returns a message that no line has `label`, with a list of the existing labels.
 pub(super) fn no_line(label: &str, figures: &mut [&mut Figure]) -> String {
     let names = figures.iter_mut().flat_map(|figure| figure.drawing.styles_mut()).filter(|(name, _)| !name.is_empty());
     match Vec::from_iter(BTreeSet::from_iter(names.map(|(name, _)| format!("{name:?}")))) {
@@ -169,8 +175,8 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
     };
     let containing =
         labels.iter().map(String::as_str).filter(|label| label.contains(old)).min_by_key(|label| label.len());
-    let near = nearest(old, labels.iter().map(String::as_str)).or(containing);
-    let near = near.map_or(String::new(), |near| format!("did you mean {near:?}? "));
+    let suggestion = nearest(old, labels.iter().map(String::as_str)).or(containing);
+    let suggestion = suggestion.map_or(String::new(), |suggestion| format!("did you mean {suggestion:?}? "));
     // Titles and notes are too long to list.
     let is_short =
         |label: &&String| label.chars().count() <= 60 && !label.ends_with('.') && label.contains(char::is_alphabetic);
@@ -178,7 +184,7 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
     let short: Vec<String> =
         labels.iter().filter(is_short).filter(|label| seen.insert(*label)).map(|label| format!("{label:?}")).collect();
     Error::input(format!(
-        "--rename: no label is {old:?}; {near}labels: {}",
+        "--rename: no label is {old:?}; {suggestion}labels: {}",
         truncated_list(short.iter().map(String::as_str), 20)
     ))
 }
@@ -197,7 +203,7 @@ fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Res
 fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<String>, Error> {
     let (reference, mut notices) = curves::read(&file.name, &file.text)?;
     let mut is_drawn = false;
-    let mut refusal = None;
+    let mut first_error = None;
     for figure in figures.iter_mut() {
         match references::add(&mut figure.drawing, &figure.settings, &reference) {
             Ok(None) => {}
@@ -205,10 +211,10 @@ fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<St
                 is_drawn = true;
                 notices.extend(remarks.iter().map(|remark| format!("in {}, {remark}", figure.name())));
             }
-            Err(error) => refusal = refusal.or(Some(error)),
+            Err(error) => first_error = first_error.or(Some(error)),
         }
     }
-    let reason = match (refusal, reference) {
+    let reason = match (first_error, reference) {
         _ if is_drawn => return Ok(notices),
         (Some(error), _) => return Err(error.in_file(&file.name).into()),
         (None, Reference::Curves(_)) => "no chosen figure has two axes of numbers to draw it on",

@@ -1,6 +1,4 @@
-//! The errors of the public API.
-
-#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+//! The error type of the public API.
 
 use std::fmt;
 
@@ -11,48 +9,90 @@ use crate::scenario::errors::Errors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::json::Origin;
 
-/// An error of the public API. A violated expectation is not an error, but a [`Status`](crate::Status).
+/// The error type of the public API.
+///
+/// A violated expectation is not an error; it is reported as a [`Status`](crate::Status).
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Error, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{ "version": 2, "duration": "1x", "cluster": { "nodes": 3 } }"#)?;
+/// let error = scenario.validate().unwrap_err();
+///
+/// assert!(matches!(error, Error::Scenario(_)));
+/// assert_eq!(error.problems()[0].path, "duration");
+/// assert_eq!(error.exit_code(), 2);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone)]
 #[non_exhaustive]
 pub enum Error {
-    /// The scenario is invalid; [`Error::problems`] has each problem with its place.
+    /// The scenario is invalid. [`Error::problems`] lists each problem with its location.
     Scenario(Box<Errors>),
-    /// An input cannot be read, or an argument does not suit the input.
+    /// An input cannot be read, or an argument is invalid for the input.
     #[non_exhaustive]
-    Input { file: Option<String>, reason: String },
-    /// The call needs a single setting of the sweep, but `count` settings match.
+    Input {
+        /// The file that the error refers to, if `reason` does not name it.
+        file: Option<String>,
+        /// The error message.
+        reason: String,
+    },
+    /// More settings of the sweep are selected than the call can handle, which is usually one.
     #[non_exhaustive]
-    SeveralSettings { file: String, count: usize, reason: String },
-    /// A run needs more than [`Scenario::max_memory`](crate::Scenario::max_memory) allows.
+    SeveralSettings {
+        /// The name of the scenario's file.
+        file: String,
+        /// The number of selected settings.
+        count: usize,
+        /// The error message, which lists settings to choose from.
+        reason: String,
+    },
+    /// A run needs more memory than [`Scenario::max_memory`](crate::Scenario::max_memory) allows.
     #[non_exhaustive]
-    Memory { bytes: u64, reason: String },
+    Memory {
+        /// The estimated memory of the largest run, in bytes.
+        bytes: u64,
+        /// The error message.
+        reason: String,
+    },
     /// Stored results, shards or a journal are missing, damaged, or belong to other runs.
     #[non_exhaustive]
-    Stored { file: Option<String>, reason: String },
-    /// Results cannot be written.
+    Stored {
+        /// The file of the scenario whose runs are affected, if known.
+        file: Option<String>,
+        /// The error message.
+        reason: String,
+    },
+    /// Results or another output file cannot be written.
     Output(OutputError),
-    /// The [`Host`](crate::Host) asked to stop. The text says what was kept.
+    /// The [`Host`](crate::Host) cancelled the work. The message says which partial results were kept, if any.
     Interrupted(String),
-    /// The simulator or a policy panicked in `run`, `replay` or `predict`. Sweeps and checks record a panic as the
-    /// result of the run instead. Traces, playbacks and shrinking let the panic propagate.
+    /// The simulator or a policy panicked, or a policy is not deterministic.
+    ///
+    /// Sweeps and checks over seeds record a panic as the result of its run instead. Traces, playbacks and shrinking
+    /// let the panic propagate.
     Bug(String),
 }
 
-/// One thing that is wrong with a scenario.
+/// A single validation error in a scenario.
+#[doc(alias = "Diagnostic")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Problem {
-    /// The file that has the mistake: the scenario, or a base that it extends.
+    /// The file that contains the error: the scenario, or a base file that it extends.
     pub file: String,
-    /// Line and column in the file, from 1; `None` for the value of an override.
+    /// The 1-based line and column in the file, or `None` for the value of an override.
     pub position: Option<(u32, u32)>,
-    /// The path of the field; empty for the whole file.
+    /// The path of the field, or an empty string if the error concerns the whole file.
     pub path: String,
+    /// A description of the error.
     pub message: String,
 }
 
 impl Error {
-    /// The exit status of the program.
+    /// Returns the exit status that the command line uses for this error.
     pub const fn exit_code(&self) -> u8 {
         match self {
             Error::Output(_) => 4,
@@ -62,7 +102,7 @@ impl Error {
         }
     }
 
-    /// The problems of an invalid scenario; none for other errors.
+    /// Returns the problems of an invalid scenario, or an empty list for any other error.
     pub fn problems(&self) -> Vec<Problem> {
         let Error::Scenario(errors) = self else { return Vec::new() };
         let problems = errors.problems().iter().map(|problem| Problem {
@@ -77,7 +117,7 @@ impl Error {
         problems.collect()
     }
 
-    /// The message without the name of the scenario before it.
+    /// Returns the error message without the leading file name.
     pub fn reason(&self) -> String {
         match self {
             Error::Scenario(errors) => errors.to_string(),
@@ -91,7 +131,7 @@ impl Error {
         }
     }
 
-    /// The message for a terminal: in colour, with the lines of the scenario that it is about.
+    /// Formats the error for a terminal. Problems in a scenario are coloured and shown with their source lines.
     pub fn annotated(&self) -> String {
         match self {
             Error::Scenario(errors) => errors.render(),
@@ -108,7 +148,7 @@ impl Error {
         })
     }
 
-    /// Whether a policy has failed, and not the simulator.
+    /// Returns whether this is an [`Error::Bug`] caused by a policy rather than by the simulator.
     pub fn is_of_a_policy(&self) -> bool {
         matches!(self, Error::Bug(message) if message.split(": ").any(plugin::is_policy_failure))
     }
@@ -121,7 +161,7 @@ impl Error {
         Error::Stored { file: None, reason }
     }
 
-    /// Turns a reason into an error about a file.
+    /// Returns a closure that wraps a message in an [`Error::Input`] for `file`.
     pub(super) fn about<R: Into<String>>(file: &str) -> impl Fn(R) -> Error {
         move |reason| Error::Input { file: Some(file.into()), reason: reason.into() }
     }

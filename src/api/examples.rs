@@ -1,4 +1,4 @@
-//! Finding scenarios: the examples that are part of the program, and files.
+//! Finds and lists scenarios: the built-in examples, and files on disk.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use crate::scenario::examples::{find, names, purposes, stems};
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::BUILT_IN;
 
-/// An entry in a list of scenarios or coverage points.
+/// An entry in a list of scenarios, metrics or coverage points.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Listing {
@@ -22,33 +22,41 @@ pub struct Listing {
 }
 
 impl Scenario {
-    /// The names of the examples, in alphabetical order.
+    /// Returns the names of the examples, in alphabetical order.
     pub fn examples() -> impl Iterator<Item = &'static str> + Clone {
         names()
     }
 
-    /// The file names of the examples without `.json`. An example can also be opened by its file name.
+    /// Returns the file names of the examples without `.json`. An example can also be opened by its file name.
     pub fn example_files() -> impl Iterator<Item = &'static str> {
         stems()
     }
 
-    /// The names of the examples, grouped by purpose. The first group is for beginners.
+    /// Returns the names of the examples, grouped by purpose. The first group is for beginners.
     pub fn examples_by_purpose() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
         purposes()
     }
 
-    /// The example of this name, such as `quickstart`.
+    /// Returns the built-in example with this name, such as `quickstart`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if there is no such example.
     pub fn example(name: &str) -> Result<Scenario, Error> {
         example(name).map(Scenario::from_source)
     }
 
-    /// Whether an example names a data file.
+    /// Returns whether an example names a data file.
     #[cfg(feature = "cli")]
     pub(crate) fn example_has_data(name: &str) -> bool {
         find(name).is_some_and(|example| !example.files.is_empty())
     }
 
     /// Opens the file `name`, or the built-in example of that name if there is no such file, as the command line does.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if there is no such file or example, or if the file cannot be [loaded](Scenario::load).
     pub fn open(name: &str) -> Result<Scenario, Error> {
         let path = Path::new(name);
         match find(name) {
@@ -59,19 +67,28 @@ impl Scenario {
         }
     }
 
-    /// The examples, each with its `about`.
+    /// Lists the built-in examples, each with its `about`.
     pub fn list_examples() -> Vec<Listing> {
         // The examples are known to be valid, and checking all their settings would take seconds.
         let about = |name| Some(Draft::read(&find(name)?, &[]).ok()?.base()?.about);
         names().map(|name| Listing { name: name.into(), about: about(name).unwrap_or_default() }).collect()
     }
 
-    /// The scenario files of a directory, each with its `about`.
+    /// Lists the scenario files in a directory, each with its `about`. An invalid scenario is listed with a note
+    /// instead.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the directory cannot be read.
     pub fn list(directory: impl AsRef<Path>) -> Result<Vec<Listing>, Error> {
         Scenario::list_with(directory, &Policies::default())
     }
 
-    /// Lists the scenario files of a directory, each with its `about`. The files may refer to `policies`.
+    /// Like [`list`](Scenario::list), for files that may refer to `policies`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the directory cannot be read.
     pub fn list_with(directory: impl AsRef<Path>, policies: &Policies) -> Result<Vec<Listing>, Error> {
         let directory = directory.as_ref();
         let files = sorted_entries(directory);
@@ -81,6 +98,11 @@ impl Scenario {
     }
 
     /// Writes an example to a file, and its data files beside it. Returns their paths.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if there is no such example, or if `path` is `-` or the path of one of its data files.
+    /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     pub fn save_example(name: &str, path: &Path, overwrite: bool) -> Result<Vec<PathBuf>, Error> {
         let example = example(name)?;
         let mut files = vec![(path.to_path_buf(), example.text().as_bytes())];
@@ -109,7 +131,7 @@ fn listing(name: &str, scenario: Result<Scenario, Error>) -> Listing {
     Listing { name: name.into(), about }
 }
 
-/// The name of a scenario file without its extension; `None` for other files.
+/// Returns the name of a scenario file without its extension, or `None` for other files.
 fn stem(file: &str) -> Option<&str> {
     file.strip_suffix(".json").or_else(|| file.strip_suffix(".jsonc"))
 }
@@ -120,8 +142,9 @@ fn suggest_similar(path: &Path) -> String {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let files = sorted_entries(folder).unwrap_or_default();
     let files = files.iter().filter_map(|file| Some((stem(file)?, path.with_file_name(file).display().to_string())));
-    let known: Vec<(&str, String)> = files.chain(names().map(|name| (name, name.to_string()))).collect();
-    let found = nearest(stem(&name).unwrap_or(&name), known.iter().map(|(stem, _)| *stem));
-    let meant = known.iter().find(|(stem, _)| Some(*stem) == found);
-    meant.map_or("; `dynamo-sim example` lists examples".into(), |(_, meant)| format!("; did you mean `{meant}`?"))
+    let candidates: Vec<(&str, String)> = files.chain(names().map(|name| (name, name.to_string()))).collect();
+    let found = nearest(stem(&name).unwrap_or(&name), candidates.iter().map(|(stem, _)| *stem));
+    let similar = candidates.iter().find(|(stem, _)| Some(*stem) == found);
+    similar
+        .map_or("; `dynamo-sim example` lists examples".into(), |(_, similar)| format!("; did you mean `{similar}`?"))
 }

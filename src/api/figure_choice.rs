@@ -1,4 +1,4 @@
-//! Builds the figures that were chosen: the built-in ones, custom ones, and those of the scenario's `show`.
+//! Builds the selected figures: built-in ones, custom ones, and those defined in the scenario's `show`.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub(super) struct ChosenFigures {
 }
 
 impl FigureChoice {
-    /// Whether it asks only for topics, each of which is drawn as a card with all its numbers.
+    /// Returns whether only topics are requested. Each topic is drawn as a card with all its metrics.
     pub(super) fn has_only_topic_cards(&self, scope: &FigureScope) -> bool {
         let FigureChoice::Metrics { y, x: None, by: None } = self else { return false };
         let has_form = scope.by.is_some() || scope.kind.is_some() || !scope.baseline.is_empty();
@@ -44,7 +44,7 @@ impl Results {
         }
     }
 
-    /// `includes_sparse` adds the figures that rest on little data.
+    /// Builds the figures that `choice` selects. `includes_sparse` adds figures that are based on little data.
     pub(super) fn chosen_figures(
         &self,
         choice: &FigureChoice,
@@ -63,7 +63,7 @@ impl Results {
             window: window.filter(|name| name != "all"),
             ..FigureOptions::default()
         };
-        let mut chosen = ChosenFigures::default();
+        let mut selected = ChosenFigures::default();
         let kind = options.kind().map_err(|(_, error)| error.field("--kind"))?;
         let (y, x, by) = match choice.clone() {
             FigureChoice::All if kind == Kind::Table => (Vec::new(), None, None),
@@ -80,35 +80,35 @@ impl Results {
             FigureChoice::Metrics { y, x, by } => (y, x, by),
         };
         let is_axis = |name: &str| self.settings().iter().any(|setting| setting.value(name).is_some());
-        let is_of_runs =
+        let is_run_dimension =
             |name: &Option<String>| matches!(name.as_deref(), Some("time" | "region" | "client" | "window" | "node"));
         let are_distributions = !y.is_empty()
             && y.iter().all(|y| Plotted::named(y, &[]).is_ok_and(|y| matches!(y.source, Source::Samples(_))));
         let has_tail = y.iter().any(|name| !matches!(tail::parse_window(name), Ok(None)));
         let needs_no_axis = are_distributions || has_tail || choice.has_only_topic_cards(scope);
-        // A directory may hold single runs beside the sweep that is meant.
-        if !self.is_sweep() && !needs_no_axis && !is_of_runs(if x.is_some() { &x } else { &by }) {
-            return Ok(chosen);
+        // A directory may hold single runs beside the intended sweep.
+        if !self.is_sweep() && !needs_no_axis && !is_run_dimension(if x.is_some() { &x } else { &by }) {
+            return Ok(selected);
         }
         let is_over_time = x.as_deref() == Some("time") && !is_axis("time");
         options.x = x;
         options.by = by.or(options.by);
         let options = self.with_axis_names(options)?;
-        let are_together = is_over_time || are_distributions || matches!(kind, Kind::Bars | Kind::Table);
-        let each = if kind == Kind::Table {
+        let share_figure = is_over_time || are_distributions || matches!(kind, Kind::Bars | Kind::Table);
+        let metric_groups = if kind == Kind::Table {
             vec![&y[..]]
         } else {
-            y.chunks(if are_together { y.len().max(1) } else { 1 }).collect()
+            y.chunks(if share_figure { y.len().max(1) } else { 1 }).collect()
         };
-        for y in each {
+        for y in metric_groups {
             let options = FigureOptions { y: y.to_vec(), ..options.clone() };
-            chosen.figures.extend(self.wrapped(vec![self.custom(&options, &mut chosen.notes)?]));
+            selected.figures.extend(self.wrapped(vec![self.custom(&options, &mut selected.notes)?]));
         }
-        unite(&mut chosen.figures, &[]);
-        Ok(chosen)
+        unite(&mut selected.figures, &[]);
+        Ok(selected)
     }
 
-    /// An option may give an axis by its path, as `--axis` does.
+    /// Resolves axes that the options give by path, as `--axis` does, to their names.
     fn with_axis_names(&self, mut options: FigureOptions) -> Result<FigureOptions, Error> {
         let axes = options.only.iter().chain(&options.baseline).map(|(axis, _)| axis);
         if axes.chain(&options.x).chain(&options.by).any(|name| name.contains('.')) {
@@ -117,7 +117,7 @@ impl Results {
         Ok(options)
     }
 
-    /// The table that the screen of a sweep shows, with intervals.
+    /// Returns the table in the text summary of a sweep, with intervals.
     #[cfg(feature = "cli")]
     pub(super) fn table_of_the_screen(&self) -> Option<crate::plot::table::Table> {
         let options = FigureOptions { kind: Some("table".into()), ..FigureOptions::default() };
@@ -132,25 +132,25 @@ impl Results {
         rules.iter().filter_map(|rule| StyleChange::parse(rule).ok()).collect()
     }
 
-    /// A note for each rule of `show.style` that no figure has a line for.
+    /// Returns a note for each rule of `show.style` that matches no line in any figure.
     fn idle_styles(&self, figures: &mut [Figure]) -> Vec<String> {
         let mut figures = Vec::from_iter(figures);
-        let mut idle = self.shown_styles();
-        restyle_all(&mut figures, &mut idle);
-        // A line that has been renamed had its style before.
+        let mut unused = self.shown_styles();
+        restyle_all(&mut figures, &mut unused);
+        // A renamed line was styled under its old name.
         let renames = || self.shown_figures().iter().flat_map(|figure| &figure.rename);
-        idle.retain(|change| renames().all(|rule| !rule.contains(&change.label)));
-        idle.iter().map(|change| format!("show.style: {}", no_line(&change.label, &mut figures))).collect()
+        unused.retain(|change| renames().all(|rule| !rule.contains(&change.label)));
+        unused.iter().map(|change| format!("show.style: {}", no_line(&change.label, &mut figures))).collect()
     }
 
-    /// The figures of `show`, followed by the built-in figures.
+    /// Builds the figures of `show`, followed by the built-in figures.
     fn named_figures(
         &self,
         names: Option<&[String]>,
         scope: &FigureOptions,
         includes_sparse: bool,
     ) -> Result<ChosenFigures, Error> {
-        let mut chosen = ChosenFigures::default();
+        let mut selected = ChosenFigures::default();
         let mut latencies = Vec::new();
         let mut others = Vec::new();
         for name in names.into_iter().flatten() {
@@ -158,7 +158,7 @@ impl Results {
                 others.push(name.clone());
                 continue;
             };
-            let mut drawing = self.custom(&options, &mut chosen.notes)?;
+            let mut drawing = self.custom(&options, &mut selected.notes)?;
             *drawing.name_mut() = name.clone() + &name_ending(scope.by.as_deref(), scope.window.as_deref());
             latencies.push(drawing);
         }
@@ -173,31 +173,32 @@ impl Results {
         let mut built_in = [latencies, self.built_in(names.map(|_| &others[..]), scope, includes_sparse)?].concat();
         let is_wanted =
             |options: &&FigureOptions| names.map_or(scope.window.is_none(), |names| names.contains(&options.name));
-        for shown in self.shown_figures().iter().filter(is_wanted) {
-            let mut options = shown.clone();
+        for configured in self.shown_figures().iter().filter(is_wanted) {
+            let mut options = configured.clone();
             options.only.retain(|(axis, _)| scope.only.iter().all(|(other, _)| other != axis));
             options.only.extend(scope.only.clone());
             options.percentile = scope.percentile.clone().or(options.percentile);
             options.medians |= scope.medians;
             options.name.extend(scope.window.iter().map(|window| format!("-in-{window}")));
             options.window = scope.window.clone().or(options.window);
-            match self.figures_of_show(&options, &mut chosen.notes) {
-                Ok(figures) => chosen.figures.extend(figures),
+            match self.figures_of_show(&options, &mut selected.notes) {
+                Ok(figures) => selected.figures.extend(figures),
                 Err(error) if names.is_some() => return Err(error),
-                Err(error) => chosen.left_out.push(format!("`{}` of `show` is not drawn: {error}", shown.name)),
+                Err(error) => selected.left_out.push(format!("`{}` of `show` is not drawn: {error}", configured.name)),
             }
         }
-        let unchosen = self.shown_figures().iter().filter(|options| !chosen.figures.is_empty() && !is_wanted(options));
-        let unchosen = unchosen.filter_map(|options| self.figures_of_show(options, &mut Vec::new()).ok()).flatten();
-        let unchosen = Vec::from_iter(unchosen);
-        unite(&mut chosen.figures, &unchosen);
-        built_in.retain(|drawing| chosen.figures.iter().all(|figure| figure.name() != drawing.caption().name));
-        chosen.leading = chosen.figures.len();
-        chosen.figures.extend(self.wrapped(built_in));
+        let unselected =
+            self.shown_figures().iter().filter(|options| !selected.figures.is_empty() && !is_wanted(options));
+        let unselected = unselected.filter_map(|options| self.figures_of_show(options, &mut Vec::new()).ok()).flatten();
+        let unselected = Vec::from_iter(unselected);
+        unite(&mut selected.figures, &unselected);
+        built_in.retain(|drawing| selected.figures.iter().all(|figure| figure.name() != drawing.caption().name));
+        selected.leading = selected.figures.len();
+        selected.figures.extend(self.wrapped(built_in));
         if names.is_none() && scope.only.is_empty() && scope.window.is_none() {
-            chosen.notes.extend(self.idle_styles(&mut chosen.figures));
+            selected.notes.extend(self.idle_styles(&mut selected.figures));
         }
-        Ok(chosen)
+        Ok(selected)
     }
 
     fn figures_of_show(&self, options: &FigureOptions, notes: &mut Vec<String>) -> Result<Vec<Figure>, Error> {
@@ -217,7 +218,7 @@ impl Results {
         let FigureOptions { rename, x_axis, y_axis, .. } = options.clone();
         let references = options.references.iter().map(|(name, text)| InputFile::from_text(name, text)).collect();
         notes.extend(FigureEdits { rename, x_axis, y_axis, references, ..FigureEdits::default() }.apply(&mut figures)?);
-        // A rule may have the new name of a line.
+        // A rule may refer to a line by its new name.
         restyle_all(&mut Vec::from_iter(&mut figures), &mut self.shown_styles());
         let layout = options.layout().map_err(|(field, error)| error.field(field))?;
         for figure in &mut figures {
@@ -234,11 +235,11 @@ impl Results {
         includes_sparse: bool,
     ) -> Result<Vec<Drawing>, Error> {
         let request = self.request(options, includes_sparse)?;
-        let fixed = names
+        let unwindowed = names
             .into_iter()
             .flatten()
             .find(|name| options.window.is_some() && UNWINDOWED_FIGURES.contains(&name.as_str()));
-        if let Some(name) = fixed {
+        if let Some(name) = unwindowed {
             return Err(no_window_error(name).field("--window").into());
         }
         let mut drawings = match (self.tables()?, &options.window) {
@@ -291,6 +292,7 @@ impl Results {
         self.unanswered(error.into())
     }
 
+    /// Wraps drawings as figures of these results, and applies the styles of `show`.
     fn wrapped(&self, mut drawings: Vec<Drawing>) -> Vec<Figure> {
         let has_failures = match &self.summary {
             Summary::Sweep(sweep) => sweep.has_failures(),
@@ -322,7 +324,7 @@ impl Results {
     }
 }
 
-/// What the options `by` and `window` add to the file name of a built-in figure.
+/// Returns the suffix that the options `by` and `window` add to the file name of a built-in figure.
 pub(super) fn name_ending(by: Option<&str>, window: Option<&str>) -> String {
     let by = by.map(|by| format!("-by-{}", figures::file_name(by)));
     by.into_iter().chain(window.filter(|name| *name != "all").map(|name| format!("-in-{name}"))).collect()

@@ -7,30 +7,31 @@ use crate::results::files::sorted_entries;
 use crate::results::run_dir::StoredResults;
 use crate::results::summary::Summary;
 
-/// The directory and the file name prefix for the figures of each of the results. If two results would share both, each
-/// prefix begins with the name of its results' directory.
-pub(super) fn targets(all: &[&Results], out: Option<&Path>) -> Vec<(PathBuf, String)> {
-    let usual_targets: Vec<_> =
-        all.iter().map(|results| (directory_for(results, out), plain_prefix(results))).collect();
+/// Returns the directory and the file name prefix for the figures of each result. If two results would share both, each
+/// prefix starts with the name of its result directory.
+pub(super) fn targets(all_results: &[&Results], out: Option<&Path>) -> Vec<(PathBuf, String)> {
+    let default_targets: Vec<_> =
+        all_results.iter().map(|results| (directory_for(results, out), plain_prefix(results))).collect();
     let mut targets = Vec::new();
-    for (results, usual @ (directory, prefix)) in all.iter().zip(&usual_targets) {
+    for (results, default_target @ (directory, prefix)) in all_results.iter().zip(&default_targets) {
         let path = results.path().unwrap_or(Path::new(results.name()));
-        let sharing = all.iter().zip(&usual_targets).filter(|(_, target)| *target == usual);
-        let rivals: Vec<_> = sharing.map(|(rival, _)| rival.path()).collect();
+        let colliding = all_results.iter().zip(&default_targets).filter(|(_, target)| *target == default_target);
+        let colliding_paths: Vec<_> = colliding.map(|(other, _)| other.path()).collect();
 
-        let mut distinction = String::new();
-        let namesakes = rivals.iter().flatten().filter(|rival| rival.file_name() == path.file_name()).count();
-        if namesakes > 1 {
-            distinction += &format!("{}-", name_of(parent(path)));
+        let mut qualifier = String::new();
+        let same_name_count =
+            colliding_paths.iter().flatten().filter(|other| other.file_name() == path.file_name()).count();
+        if same_name_count > 1 {
+            qualifier += &format!("{}-", name_of(parent(path)));
         }
-        let usual_name = if prefix.is_empty() { "sweep" } else { prefix.trim_end_matches('-') };
+        let default_name = if prefix.is_empty() { "sweep" } else { prefix.trim_end_matches('-') };
         let is_beside_results = out.is_none() && results.path().is_some();
-        if name_of(path) != usual_name
-            && (rivals.len() > 1 || is_beside_results && has_name_clash_on_disk(path, prefix))
+        if name_of(path) != default_name
+            && (colliding_paths.len() > 1 || is_beside_results && has_name_clash_on_disk(path, prefix))
         {
-            distinction += &format!("{}-", name_of(path));
+            qualifier += &format!("{}-", name_of(path));
         }
-        targets.push((directory.clone(), distinction + prefix));
+        targets.push((directory.clone(), qualifier + prefix));
     }
     targets
 }
@@ -47,7 +48,7 @@ fn plain_prefix(results: &Results) -> String {
     prefix_of(results.path().unwrap_or(Path::new("")), seed)
 }
 
-/// The file name prefix that distinguishes a run with this seed, a choice and a sweep of the same scenario.
+/// Returns the file name prefix that distinguishes a run with this seed, a choice and a sweep of the same scenario.
 fn prefix_of(path: &Path, seed: Option<u64>) -> String {
     match seed {
         Some(seed) => format!("run-{seed}-"),
@@ -56,13 +57,13 @@ fn prefix_of(path: &Path, seed: Option<u64>) -> String {
     }
 }
 
-/// Whether other results beside these would give their figures the same names.
+/// Returns whether results in a sibling directory would give their figures the same names.
 fn has_name_clash_on_disk(path: &Path, prefix: &str) -> bool {
-    let beside = sorted_entries(parent(path)).into_iter().flatten().map(|name| parent(path).join(name));
-    beside.filter(|other| other.file_name() != path.file_name()).any(|other| {
+    let siblings = sorted_entries(parent(path)).into_iter().flatten().map(|name| parent(path).join(name));
+    siblings.filter(|other| other.file_name() != path.file_name()).any(|other| {
         StoredResults::read(&other).is_ok_and(|StoredResults { declared, .. }| {
-            let is_one_run = other.join("timeline.csv").is_file();
-            let seed = if is_one_run { declared.seeds.first().copied() } else { None };
+            let is_single_run = other.join("timeline.csv").is_file();
+            let seed = if is_single_run { declared.seeds.first().copied() } else { None };
             declared.shard.is_none() && prefix_of(&other, seed) == prefix
         })
     })

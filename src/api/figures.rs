@@ -1,4 +1,4 @@
-//! Figures and the HTML report of results.
+//! Figures and the HTML report of results, and the options that select them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,26 +13,42 @@ use crate::view::figures::{self};
 use crate::view::page::page_of;
 use crate::view::table_files;
 
-/// The font sizes that are tried in turn if a figure does not fit a slide at the default size.
+/// The font sizes that are tried, in order, if a figure does not fit on a slide at the default size.
 const SMALLER_SLIDE_FONTS_PT: [f64; 2] = [11.0, 10.0];
 
-/// A figure of results.
+/// A chart or table of results, which can be rendered in several formats.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{FigureChoice, FigureScope, Layout, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "200/s" }]
+/// }"#)?;
+/// let choice = FigureChoice::Named(vec!["timeline".into()]);
+/// let figures = scenario.run()?.figures_with(&choice, &FigureScope::default())?;
+///
+/// assert_eq!(figures[0].name(), "timeline");
+/// assert!(figures[0].svg(&Layout::default())?.contains("<svg"));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct Figure {
     pub(super) drawing: Drawing,
     /// The settings of the sweep that the figure shows; empty for other figures.
     pub(super) settings: Arc<[SettingOfSweep]>,
-    /// The size that `show` gives it. The layout that it is drawn with takes precedence.
+    /// The layout from the scenario's `show`. A layout that is passed when rendering takes precedence.
     pub(super) layout: Layout,
-    /// The format that `show` gives it.
+    /// The file format from the scenario's `show`.
     pub(super) format: Option<String>,
-    /// The drawings of its set, which all have a legend if one of them needs it; each with the size that `show` gives it.
+    /// The drawings in this figure's group, each with its layout from `show`. If one needs a legend, all get one.
     pub(super) set: Arc<[(Drawing, Layout)]>,
     /// The labels of unnamed faults. Before 0.14 they were labelled like `step-0`, which rename rules may still use.
     pub(super) step_labels: BTreeMap<String, String>,
 }
 
-/// The settings and the latencies that the figures of a sweep show.
+/// The settings and measurements that figures cover, and how they are presented.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct FigureScope {
@@ -40,20 +56,20 @@ pub struct FigureScope {
     pub only: Vec<(String, String)>,
     /// The latency percentile: `50`, `99` or `99.9`; by default the highest that the runs measure well.
     pub percentile: Option<String>,
-    /// Only what was measured in this window. Built-in figures that cannot be narrowed are left out.
+    /// Restricts figures to measurements in this window. Built-in figures that cannot be restricted are omitted.
     pub window: Option<String>,
-    /// Whether numbers are medians of the runs, whatever the kind of their metric. Harms and percentiles in the standard
-    /// figures stay pooled.
+    /// Whether values are medians over the runs, whatever the kind of their metric. Harms and percentiles in the
+    /// standard figures stay pooled.
     pub medians: bool,
-    /// Whether a distribution is drawn as its tail, and not as its CDF.
+    /// Whether a distribution is drawn as its tail rather than as its CDF.
     pub tail: bool,
-    /// What splits a named figure of latencies into lines: an axis, `region`, `client` or `window`.
+    /// The dimension that splits a named latency figure into lines: an axis, `region`, `client` or `window`.
     pub by: Option<String>,
-    /// How custom figures show their numbers: as `bars`, a `heatmap` or a `table`; by default as marks and lines. A table
-    /// without numbers has those of the screen.
+    /// How custom figures show their values: as `bars`, a `heatmap` or a `table`; by default as markers and lines. A
+    /// table without selected metrics has those of the text summary.
     pub kind: Option<String>,
-    /// (axis, value) pairs. Each number of a custom figure is divided by that of the setting which has these values, and the
-    /// same values on all other axes.
+    /// The baseline, as (axis, value) pairs. Each value in a custom figure is divided by that of the setting which has
+    /// these values, and equal values on all other axes.
     pub baseline: Vec<(String, String)>,
 }
 
@@ -75,8 +91,8 @@ pub enum FigureChoice {
         /// A sweep axis whose values each get a line.
         by: Option<String>,
     },
-    /// A custom figure for each of several numbers, or one for all over time. `x` and `by` also take `region`,
-    /// `client` and `window`, and `x` takes `time`.
+    /// A custom figure for each of several metrics, or a single figure of all of them over time. `x` and `by` also
+    /// accept `region`, `client` and `window`, and `x` accepts `time`.
     Metrics {
         /// The metrics on the vertical axes.
         y: Vec<String>,
@@ -88,7 +104,12 @@ pub enum FigureChoice {
 }
 
 impl Layout {
-    /// Reads a length such as `84mm`, in pixels.
+    /// Parses a length such as `84mm`, and returns it in pixels.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the text is not a number with `mm`, `cm`, `in`, `pt` or `px`, or if the length is
+    /// not between 1 and 10,000 pixels.
     pub fn length(text: &str) -> Result<f64, Error> {
         layout::length(text).map_err(Error::input)
     }
@@ -107,58 +128,78 @@ impl Figure {
         }
     }
 
-    /// The figure's name, such as `trade-off`.
+    /// Returns the figure's name, such as `trade-off`.
     pub fn name(&self) -> &str {
         self.drawing.caption().name
     }
 
-    /// The figure's title.
+    /// Returns the figure's title.
     pub fn title(&self) -> &str {
         self.drawing.caption().title
     }
 
-    /// Title and notes as one paragraph.
+    /// Returns the title, subtitle and notes as one paragraph.
     pub fn caption(&self) -> String {
-        let Caption { title, subtitle: about, notes, .. } = self.drawing.caption();
-        format!("{title}. {about} {}", notes.join(" "))
+        let Caption { title, subtitle, notes, .. } = self.drawing.caption();
+        format!("{title}. {subtitle} {}", notes.join(" "))
     }
 
-    /// The name of each line with the number of its style, for tests.
+    /// Returns the name and style index of each line, for tests.
     #[doc(hidden)]
     pub fn styles(&self) -> Vec<(String, usize)> {
         self.drawing.clone().styles_mut().into_iter().map(|(name, style)| (name.into(), *style)).collect()
     }
 
-    /// The figure as an SVG file.
+    /// Renders the figure as SVG.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the layout's size is out of range, or if its height is too small for the figure.
     pub fn svg(&self, layout: &Layout) -> Result<String, Error> {
         Ok(String::from_utf8_lossy(&self.drawing.svg(self.sheet(layout)?)).into_owned())
     }
 
-    /// The figure as a PNG file, with twice the resolution.
+    /// Renders the figure as PNG, at twice the resolution.
+    ///
+    /// # Errors
+    ///
+    /// See [`svg`](Figure::svg).
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
         Ok(self.drawing.png(self.sheet(layout)?))
     }
 
-    /// The figure as a PDF file, with its font embedded.
+    /// Renders the figure as PDF, with its font embedded.
+    ///
+    /// # Errors
+    ///
+    /// See [`svg`](Figure::svg).
     #[cfg(not(target_family = "wasm"))]
     pub fn pdf(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
         Ok(self.drawing.pdf(self.sheet(layout)?))
     }
 
-    /// The figure's data as CSV, with a row for each plotted point. A table keeps its own rows.
+    /// Returns the figure's data as CSV, with a row for each plotted point. A table keeps its own rows.
     pub fn csv(&self) -> Vec<u8> {
         let rows = self.table().map_or_else(|_| figures::table::rows(&self.drawing, &self.settings), table_files::rows);
         crate::results::tables::csv(rows)
     }
 
-    /// A table as Markdown. Fails for any other figure.
+    /// Renders a table as Markdown.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the figure is not a table.
     pub fn markdown(&self, layout: &Layout) -> Result<String, Error> {
         Ok(table_files::markdown(self.table()?, !layout.or(&self.layout).no_title))
     }
 
-    /// A table as LaTeX, with the rules of the package booktabs. Without a title it is only a `tabular`. Fails for any other
-    /// figure.
+    /// Renders a table as LaTeX, using the rules of the `booktabs` package. Without a title, the output is only a
+    /// `tabular`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the figure is not a table.
     pub fn latex(&self, layout: &Layout) -> Result<String, Error> {
         let Layout { no_title, width, .. } = layout.or(&self.layout);
         Ok(table_files::latex(self.table()?, !no_title, width))
@@ -174,79 +215,98 @@ impl Figure {
         }
     }
 
-    /// The page geometry of this figure. Fails if the figure needs more height than the layout allows.
+    /// Resolves the page geometry of this figure. Fails if the figure needs more height than the layout allows.
     pub(super) fn sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
         let error = match self.exact_sheet(layout) {
-            Ok(presentation) => return Ok(presentation),
+            Ok(options) => return Ok(options),
             Err(error) => error,
         };
-        let asked = layout.or(&self.layout);
-        if asked.font_size.is_some() || !asked.figure_sheet().is_ok_and(|sheet| sheet.is_slide()) {
+        let requested = layout.or(&self.layout);
+        if requested.font_size.is_some() || !requested.figure_sheet().is_ok_and(|sheet| sheet.is_slide()) {
             return Err(error);
         }
         let layouts = SMALLER_SLIDE_FONTS_PT.map(|points| Layout { font_size: Some(points * 96.0 / 72.0), ..*layout });
         layouts.iter().find_map(|smaller| self.exact_sheet(smaller).ok()).ok_or(error)
     }
 
-    /// As [`Figure::sheet`], without reducing the font size.
+    /// Like [`Figure::render_options`], but never reduces the font size.
     fn exact_sheet(&self, layout: &Layout) -> Result<RenderOptions, Error> {
         let needs_legend = |(drawing, shown_layout): &(Drawing, Layout)| {
             layout.or(shown_layout).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
         };
         let sheet = layout.or(&self.layout).figure_sheet().map_err(Error::input)?;
-        let presentation = RenderOptions { sheet, force_legend: self.set.iter().any(needs_legend) };
-        match sheet.height.map(|height| (height, self.drawing.height(presentation))) {
-            Some((height, least)) if least > height + 0.5 => {
+        let options = RenderOptions { sheet, force_legend: self.set.iter().any(needs_legend) };
+        match sheet.height.map(|height| (height, self.drawing.height(options))) {
+            Some((height, min_height)) if min_height > height + 0.5 => {
                 let field = if layout.height.is_some() { "--height" } else { "`height` in `show`" };
-                Err(Error::input(format!("{field}: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
+                Err(Error::input(format!("{field}: {} needs {}mm", self.name(), (min_height * 25.4 / 96.0).ceil())))
             }
-            _ => Ok(presentation),
+            _ => Ok(options),
         }
     }
 }
 
-/// Makes figures a set with `others`, so that all name their lines in one way.
+/// Groups `figures` with `others`, so that all label their lines in the same way.
 pub(super) fn unite(figures: &mut [Figure], others: &[Figure]) {
-    let all = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
-    let set: Arc<[(Drawing, Layout)]> = all.collect();
+    let drawings = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
+    let group: Arc<[(Drawing, Layout)]> = drawings.collect();
     for figure in figures.iter_mut() {
-        figure.set = Arc::clone(&set);
+        figure.set = Arc::clone(&group);
     }
 }
 
-/// Lets the sets of figures know of the edits of their labels and axes.
+/// Rebuilds the figures' group, so that it reflects edits to their labels and axes.
 #[cfg(not(target_family = "wasm"))]
 pub(super) fn reunite(figures: &mut [Figure]) {
-    let Some(set) = figures.first().map(|first| Arc::clone(&first.set)) else { return };
-    let count = figures.iter().take_while(|figure| Arc::ptr_eq(&figure.set, &set) && !set.is_empty()).count();
-    let unchosen = set.iter().skip(count);
-    let unchosen =
-        unchosen.map(|(drawing, layout)| Figure { layout: *layout, ..Figure::from_drawing(drawing.clone()) });
-    unite(&mut figures[..count], &Vec::from_iter(unchosen));
+    let Some(group) = figures.first().map(|first| Arc::clone(&first.set)) else { return };
+    let count = figures.iter().take_while(|figure| Arc::ptr_eq(&figure.set, &group) && !group.is_empty()).count();
+    let unselected = group.iter().skip(count);
+    let unselected =
+        unselected.map(|(drawing, layout)| Figure { layout: *layout, ..Figure::from_drawing(drawing.clone()) });
+    unite(&mut figures[..count], &Vec::from_iter(unselected));
 }
 
 impl Results {
-    /// All figures that these results have data for.
+    /// Returns all figures that these results have data for.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn figures(&self) -> Result<Vec<Figure>, Error> {
         self.figures_with(&FigureChoice::All, &FigureScope::default())
     }
 
-    /// The chosen figures that these results have data for. Those of the scenario's `show` come first.
+    /// Returns the selected figures that these results have data for. Figures from the scenario's `show` come first.
+    /// See [`Figure`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if `choice` or `scope` names an unknown or unrecorded metric, axis or window, or combines
+    ///   options that do not go together.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn figures_with(&self, choice: &FigureChoice, scope: &FigureScope) -> Result<Vec<Figure>, Error> {
         Ok(self.chosen_figures(choice, scope, matches!(choice, FigureChoice::Named(_)))?.figures)
     }
 
-    /// A self-contained HTML page with the figures, the tables and the scenario.
+    /// Returns a self-contained HTML page with the figures, the tables and the scenario.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn report(&self) -> Result<String, Error> {
         self.report_beside(None)
     }
 
-    /// The HTML [`report`](Results::report) with a link to the file of the [`playback`](Results::playback).
+    /// Returns the HTML [`report`](Results::report), with a link to the file of the [`playback`](Results::playback).
+    ///
+    /// # Errors
+    ///
+    /// See [`report`](Results::report).
     pub fn report_beside(&self, playback: Option<&str>) -> Result<String, Error> {
-        let chosen = self.chosen_figures(&FigureChoice::All, &FigureScope::default(), false)?;
-        let mut leading: Vec<_> = chosen.figures.into_iter().map(|figure| figure.drawing).collect();
-        let mut others = leading.split_off(chosen.leading);
+        let selected = self.chosen_figures(&FigureChoice::All, &FigureScope::default(), false)?;
+        let mut leading: Vec<_> = selected.figures.into_iter().map(|figure| figure.drawing).collect();
+        let mut others = leading.split_off(selected.leading);
         others.retain(|drawing| !figures::HALVES.contains(&drawing.caption().name));
-        Ok(page_of(self.tables()?, &leading, &others, &chosen.left_out, playback)?)
+        Ok(page_of(self.tables()?, &leading, &others, &selected.left_out, playback)?)
     }
 }

@@ -1,4 +1,4 @@
-//! Fits delays of a scenario to measured latencies, and compares the two.
+//! Fits the delays of a scenario to measured latencies, and compares the simulation with the measurements.
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ use crate::scenario::scalars::parse_rate;
 use crate::scenario::spec::{Arrival, Spec, ValueOrigin};
 use crate::view;
 
-/// Measured latencies of whole requests.
+/// Measured end-to-end latencies of requests.
 #[derive(Clone, Debug, Default)]
 pub struct Measurements {
     series: Vec<LatencySeries>,
@@ -37,24 +37,32 @@ pub struct Measurements {
 impl Measurements {
     /// Reads the output of `nodetool proxyhistograms`, of a load generator such as YCSB, an HdrHistogram log, or a
     /// table of samples or quantiles.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the file cannot be read, or if its content cannot be parsed as latencies.
     pub fn load(path: impl AsRef<Path>) -> Result<Measurements, Error> {
         Measurements::default().with("", &InputFile::load(path)?)
     }
 
     /// Adds a file of measurements. The label supplies facts that the file lacks, as in `--measured LABEL=FILE`: `get`,
     /// `put,client:east`, `level:one,rate:2000/s`, or nothing.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the label is invalid, or if the content cannot be parsed as latencies.
     pub fn with(mut self, label: &str, file: &InputFile) -> Result<Measurements, Error> {
         let label = Label::parse(label).map_err(|error| error.in_file(&file.name))?;
-        let read =
-            latencies::read(&file.name, &file.text, &label).map_err(|wrong| Error::input(wrong.render(&file.name)))?;
-        self.series.extend(read.value);
-        self.notes.extend(read.notices);
+        let parsed = latencies::read(&file.name, &file.text, &label)
+            .map_err(|errors| Error::input(errors.render(&file.name)))?;
+        self.series.extend(parsed.value);
+        self.notes.extend(parsed.notices);
         self.file_names.push(file.name.clone());
         Ok(self)
     }
 }
 
-/// Options of [`Scenario::fit_with`].
+/// Options for [`Scenario::fit_with`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct FitOptions {
@@ -62,9 +70,9 @@ pub struct FitOptions {
     /// the measurements. Otherwise `network.client` is adjusted too if a client timed the requests, unless the origin
     /// of that delay is `measured`.
     pub free: Vec<String>,
-    /// The number of requests simulated for each measured series in one evaluation; by default 4 000.
+    /// The number of requests simulated for each measured series in one evaluation; by default 4,000.
     pub samples: u32,
-    /// The limit on evaluations; by default 200. At the limit, the search ends with the best fit so far.
+    /// The maximum number of evaluations; by default 200. At the limit, the search ends with the best fit so far.
     pub budget: u32,
 }
 
@@ -72,7 +80,8 @@ impl FitOptions {
     /// The allowed values of `samples`.
     pub const SAMPLES: std::ops::RangeInclusive<u32> = 4_000..=1_000_000;
 
-    /// The names that `free` takes in every scenario; `network.links.0.delay` and so on depend on its links.
+    /// Returns the names that `free` accepts in every scenario. Others, such as `network.links.0.delay`, depend on the
+    /// scenario's links.
     pub fn delay_names() -> impl Iterator<Item = &'static str> {
         Delay::names()
     }
@@ -86,6 +95,30 @@ impl Default for FitOptions {
 
 /// The result of fitting a scenario's free delays to measured latencies, with a comparison of simulation and
 /// measurement.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{InputFile, Measurements, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "2s",
+///   "cluster": { "nodes": 3, "replication": { "r": 3 }, "storage": { "read": "1ms", "workers": "unlimited" } },
+///   "network": { "client": "5ms", "within_region": "1ms" },
+///   "clients": [{ "rate": "5000/s", "keys": 200, "mix": { "get": 1 } }]
+/// }"#)?;
+/// let file = InputFile::from_text("latencies.csv", "quantile,get_ms\n0.5,15\n");
+/// let measured = Measurements::default().with("", &file)?;
+///
+/// // With no free delays, such as "network" or "storage", the latencies are only compared.
+/// let calibration = scenario.fit(&measured, &[])?;
+///
+/// // A get takes a client round trip, a replica round trip and a storage read: 10 + 2 + 1 ms.
+/// let median = &calibration.series()[0].quantiles[0];
+/// assert!((median.measured_ms - 15.0).abs() < 0.1);
+/// assert!((median.simulated_ms - 13.0).abs() < 0.1);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct Calibration {
     name: String,
@@ -95,7 +128,7 @@ pub struct Calibration {
     fitted: Fitted,
 }
 
-/// Where [`Scenario::fit_into`] has written its results.
+/// The files that [`Scenario::fit_into`] wrote.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CalibrationFiles {
@@ -107,7 +140,16 @@ pub struct CalibrationFiles {
 
 impl Scenario {
     /// Adjusts the `free` delays until the simulated latencies match the measured ones. If `free` is empty, the
-    /// latencies are only compared.
+    /// latencies are only compared. See [`Calibration`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if there are no measured series or more than 24, if a free delay is unknown, if a measurement
+    ///   does not suit the scenario, or if several seeds, random faults or a setting were selected.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics.
     pub fn fit(&self, measured: &Measurements, free: &[&str]) -> Result<Calibration, Error> {
         self.fit_with(
             measured,
@@ -115,18 +157,29 @@ impl Scenario {
         )
     }
 
-    /// Fits delays to measured latencies, like [`fit`](Scenario::fit), with options.
+    /// Like [`fit`](Scenario::fit), with options.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`fit`](Scenario::fit), or [`Error::Input`] if `samples` is outside [`FitOptions::SAMPLES`]
+    /// or `budget` is zero.
     pub fn fit_with(&self, measured: &Measurements, options: &FitOptions) -> Result<Calibration, Error> {
         self.calibrate(measured, options, Interruption::Fails)
     }
 
-    /// Fits delays to measured latencies, and writes the scenario and a figure. By default the scenario is
-    /// `NAME-fitted.json`, and the figure an SVG file beside it, or `NAME-compared.svg` without free delays. A figure
-    /// may also be a PNG file.
+    /// Fits delays to measured latencies, and writes the fitted scenario and a figure.
+    ///
+    /// By default the scenario is `NAME-fitted.json`, and the figure is an SVG file beside it, or `NAME-compared.svg`
+    /// without free delays. The figure may also be a PNG file.
     ///
     /// # Errors
-    /// Besides the errors of a fit, [`Error::Interrupted`] if the host stops the search; the best fit so far is written
-    /// first.
+    ///
+    /// - Any error of [`fit_with`](Scenario::fit_with). If the host cancels the search, the best fit so far is written
+    ///   before [`Error::Interrupted`] is returned.
+    /// - [`Error::Input`] if a scenario path is given without free delays, if the figure's path is the scenario's or
+    ///   does not end in `.svg` or `.png`, or if a file would overwrite measurements, finished results or a file that
+    ///   the scenario needs.
+    /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     #[cfg(not(target_family = "wasm"))]
     pub fn fit_into(
         &self,
@@ -143,10 +196,11 @@ impl Scenario {
             None if options.free.is_empty() => None,
             path => Some(path.map_or(format!("{stem}-fitted.json").into(), Path::to_path_buf)),
         };
-        let beside = || path.as_ref().map_or(format!("{stem}-compared.svg").into(), |path| path.with_extension("svg"));
-        let figure = figure.map_or_else(beside, Path::to_path_buf);
-        let is_png = figure.extension().is_some_and(|end| end == "png");
-        if !is_png && figure.extension().is_none_or(|end| end != "svg") || path.as_ref() == Some(&figure) {
+        let default_figure =
+            || path.as_ref().map_or(format!("{stem}-compared.svg").into(), |path| path.with_extension("svg"));
+        let figure = figure.map_or_else(default_figure, Path::to_path_buf);
+        let is_png = figure.extension().is_some_and(|extension| extension == "png");
+        if !is_png && figure.extension().is_none_or(|extension| extension != "svg") || path.as_ref() == Some(&figure) {
             return Err(Error::input("--figure: the figure needs a name of its own that ends in .svg or .png"));
         }
         for output in path.iter().chain([&figure]) {
@@ -176,28 +230,33 @@ impl Scenario {
         Ok((calibration, CalibrationFiles { scenario: path, figure }))
     }
 
-    fn calibrate(&self, measured: &Measurements, options: &FitOptions, on: Interruption) -> Result<Calibration, Error> {
+    fn calibrate(
+        &self,
+        measured: &Measurements,
+        options: &FitOptions,
+        interruption: Interruption,
+    ) -> Result<Calibration, Error> {
         let effort = effort(measured, options)?;
         self.refuse_a_choice()?;
-        let (whole, seeds) = self.loaded()?;
+        let (original, seeds) = self.loaded()?;
         if self.chaos || seeds.is_some_and(|(first, last)| first != last) {
             return Err(self.error("a fit takes one seed and no random faults".into()));
         }
-        let steady = self.steady(&whole.base, seeds.map(|(first, _)| first));
+        let steady = self.steady(&original.base, seeds.map(|(first, _)| first));
         let (loaded, _) = steady.loaded()?;
         let spec = &loaded.settings[0].spec;
-        let as_measured = |series: &LatencySeries| {
+        let spec_for_series = |series: &LatencySeries| {
             steady
                 .set_up(spec, &series.setup, series.client.as_deref())
                 .map_err(|error| Error::input(format!("the level or rate of {}: {error}", series.source)))
         };
-        let specs = measured.series.iter().map(as_measured).collect::<Result<_, _>>()?;
+        let specs = measured.series.iter().map(spec_for_series).collect::<Result<_, _>>()?;
         let problem = Problem::new((spec, &loaded.files), (&measured.series, specs), &options.free, effort);
         let problem = problem.map_err(|error| self.error(error.into()))?;
         // A level that the scenario cannot run at needs no forecast.
-        let at =
+        let spec_at_level =
             |level: &'static str| Some((level, steady.set_up(spec, &MeasurementSetup::with_level(level), None).ok()?));
-        let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(at).collect();
+        let levels: Vec<_> = ["one", "quorum", "all"].into_iter().filter_map(spec_at_level).collect();
         let mut driver = HostDriver {
             host: &*self.host,
             may_stop: true,
@@ -205,7 +264,7 @@ impl Scenario {
             progress: Cell::new((0, 0, None)),
         };
         let fitted = problem.solve(&levels, &driver).and_then(|solution| {
-            driver.may_stop = on == Interruption::Fails;
+            driver.may_stop = interruption == Interruption::Fails;
             if driver.may_stop && solution.ending() == Ending::Interrupted {
                 return Err(FitError::Aborted(Abort::Stopped));
             }
@@ -215,48 +274,46 @@ impl Scenario {
             FitError::Input(error) => self.error(error.into()),
             FitError::Aborted(abort) => abort.into(),
         })?;
-        fitted.notes.extend(left_out(&whole.base, spec).into_iter().chain(measured.notes.iter().cloned()));
-        Ok(self.with_fit(whole.name, &whole.base, fitted))
+        fitted.notes.extend(left_out(&original.base, spec).into_iter().chain(measured.notes.iter().cloned()));
+        Ok(self.with_fit(original.name, &original.base, fitted))
     }
 
-    /// The scenario in normal operation, which is what measured latencies describe.
-    fn steady(&self, written: &Spec, seed: Option<u64>) -> Scenario {
+    /// Returns the scenario in normal operation, which is what measured latencies describe.
+    fn steady(&self, base: &Spec, seed: Option<u64>) -> Scenario {
         let removed = ["chaos", "failures", "expect", "claims", "sweep", "show", "series"]
             .map(|path| (path.into(), "null".into()));
-        let pauses = ("script".into(), known_pauses(written).encode().to_string());
+        let pauses = ("script".into(), known_pauses(base).encode().to_string());
         self.clone()
             .overrides(removed)
             // With `origins`, a delay that is left at its default counts as assumed.
-            .overrides([pauses, written.origins.as_override()])
+            .overrides([pauses, base.origins.as_override()])
             .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
     }
 
-    /// Returns the scenario `written` with the consistency levels and the total request rate of `setup`. If client groups
-    /// have levels of their own, only the level of the measured `client` changes.
-    fn set_up(&self, written: &Spec, setup: &MeasurementSetup, client: Option<&str>) -> Result<Spec, Error> {
-        let mut set: Vec<(String, String)> = Vec::new();
-        let has_own_levels = written
-            .clients
-            .iter()
-            .map(QuorumOverride::of_group)
-            .any(|levels| [levels.r, levels.w] != [(None, None); 2]);
-        let only = written.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
+    /// Returns `base` with the consistency levels and the total request rate of `setup`. If client groups have their
+    /// own levels, only the level of the measured `client` changes.
+    fn set_up(&self, base: &Spec, setup: &MeasurementSetup, client: Option<&str>) -> Result<Spec, Error> {
+        let mut overrides: Vec<(String, String)> = Vec::new();
+        let has_own_levels =
+            base.clients.iter().map(QuorumOverride::of_group).any(|levels| [levels.r, levels.w] != [(None, None); 2]);
+        let measured_group =
+            base.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
         for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
             let Some(level) = level else { continue };
-            if written.clients.iter().any(|group| group.levels.is_some()) {
+            if base.clients.iter().any(|group| group.levels.is_some()) {
                 return Err(
                     self.error(format!("a measurement has the level {level}, but a policy chooses the `levels` here"))
                 );
             }
-            if let Some(group) = only {
-                set.push((format!("clients.{group}.{field}"), level.clone()));
+            if let Some(group) = measured_group {
+                overrides.push((format!("clients.{group}.{field}"), level.clone()));
                 continue;
             }
-            set.extend((0..written.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
-            set.push((format!("cluster.replication.{field}"), level.clone()));
+            overrides.extend((0..base.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
+            overrides.push((format!("cluster.replication.{field}"), level.clone()));
         }
         if let Some(rate) = &setup.rate {
-            let rates = written.clients.iter().map(|group| match &group.arrival {
+            let rates = base.clients.iter().map(|group| match &group.arrival {
                 Arrival::Open(open) => Ok(open.rate.per_second()),
                 _ => Err(Error::input(format!(
                     "the clients {} have no `open` arrival, whose rate could be set",
@@ -268,32 +325,32 @@ impl Scenario {
             let scaled = |(group, rate): (usize, &f64)| {
                 (format!("clients.{group}.arrival.open.rate"), format!("{:.6}/s", rate * factor))
             };
-            set.extend(rates.iter().enumerate().map(scaled));
+            overrides.extend(rates.iter().enumerate().map(scaled));
         }
-        let spec = if set.is_empty() {
-            written.clone()
+        let spec = if overrides.is_empty() {
+            base.clone()
         } else {
-            self.clone().overrides(set).loaded()?.0.settings.remove(0).spec
+            self.clone().overrides(overrides).loaded()?.0.settings.remove(0).spec
         };
         // No request begins while a run settles. Equal origins let series of the same level and load share their runs.
-        Ok(Spec { settle: Default::default(), origins: written.origins.clone(), ..spec })
+        Ok(Spec { settle: Default::default(), origins: base.origins.clone(), ..spec })
     }
 
-    fn with_fit(&self, name: String, written: &Spec, fitted: Fitted) -> Calibration {
+    fn with_fit(&self, name: String, base: &Spec, fitted: Fitted) -> Calibration {
         let mut scenario =
             self.clone().overrides(delays_of_fit(&fitted, 0).map(|(path, value)| (path, value.to_string())));
         if !fitted.delays.is_empty() {
-            let mut origins = written.origins.clone();
+            let mut origins = base.origins.clone();
             for delay in &fitted.delays {
                 origins.set(&delay.path, if delay.matters { ValueOrigin::Fitted } else { ValueOrigin::Assumed });
             }
             scenario = scenario.overrides([origins.as_override()]);
-            if written.sweep.axes.iter().any(is_of_fits) {
+            if base.sweep.axes.iter().any(is_of_fits) {
                 scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
             }
         }
 
-        let mut calibration = Calibration { name, scenario, axes: axes_with_fits(written, &fitted), fitted };
+        let mut calibration = Calibration { name, scenario, axes: axes_with_fits(base, &fitted), fitted };
         if calibration.axes.is_some() && calibration.range().loaded().is_err() {
             calibration.axes = None;
             let note =
@@ -304,7 +361,7 @@ impl Scenario {
     }
 }
 
-/// How the best fit so far is treated if the search is interrupted.
+/// What happens to the best fit so far if the search is interrupted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Interruption {
     Fails,
@@ -314,8 +371,8 @@ enum Interruption {
 
 fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error> {
     if !FitOptions::SAMPLES.contains(&options.samples) {
-        let (least, most) = FitOptions::SAMPLES.into_inner();
-        return Err(Error::input(format!("samples: {} is not in {least} to {most}", options.samples)));
+        let (min, max) = FitOptions::SAMPLES.into_inner();
+        return Err(Error::input(format!("samples: {} is not in {min} to {max}", options.samples)));
     }
     if options.budget == 0 {
         return Err(Error::input("budget: at least one evaluation is needed"));
@@ -328,19 +385,19 @@ fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error
 }
 
 /// Returns a notice about the parts of the scenario that the fit did not simulate.
-fn left_out(whole: &Spec, steady: &Spec) -> Option<String> {
+fn left_out(original: &Spec, steady: &Spec) -> Option<String> {
     let kept = steady.script.len();
-    let has_others = steady.script.len() < whole.script.len();
-    let has_more = whole.chaos.is_some() || whole.failures.is_some() || !whole.sweep.axes.is_empty();
-    let with = format!(
+    let has_other_steps = steady.script.len() < original.script.len();
+    let has_other_sections = original.chaos.is_some() || original.failures.is_some() || !original.sweep.axes.is_empty();
+    let notice = format!(
         "the scenario was simulated with the {} of its script that pause or slow nodes",
         pluralize(kept, "step")
     );
-    match (kept, has_others || has_more) {
+    match (kept, has_other_steps || has_other_sections) {
         (0, false) => None,
         (0, true) => Some("the scenario was simulated without its script, chaos, failures and axes".into()),
-        (_, false) => Some(with),
-        (_, true) => Some(format!("{with}, and without other steps, chaos, failures and axes")),
+        (_, false) => Some(notice),
+        (_, true) => Some(format!("{notice}, and without other steps, chaos, failures and axes")),
     }
 }
 
@@ -381,31 +438,39 @@ impl Driver for HostDriver<'_> {
 }
 
 impl Calibration {
-    /// The scenario with the delays of the best fit.
+    /// Returns the scenario with the delays of the best fit.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
     }
 
-    /// The best-fit scenario as the text of a file, with all overrides. If the file will be saved in another directory,
-    /// `files_in` names the directory of its data files.
+    /// Returns the best-fit scenario as the text of a file, with all overrides applied. If the file will be saved in
+    /// another directory, `files_in` names the directory of its data files.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn scenario_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         Ok(rewritten(self.scenario.sharing_source(), &self.scenario.set, files_in)?)
     }
 
-    /// The scenario with a first axis, `fit`, over the equally good fits, so that a sweep shows their spread. A search
-    /// that ended early may have found no such fits.
+    /// Returns the scenario with a leading axis, `fit`, over the equally good fits, so that a sweep shows their spread.
+    /// A search that ended early may have found no such fits.
     pub fn range(&self) -> Scenario {
         let mut scenario = self.scenario.clone();
         if self.axes.is_some() {
-            // An override of a field that an axis sets is an error.
+            // Overriding a field that an axis sets would be an error.
             let is_fitted = |path: &str| self.delays().iter().any(|delay| path.to_lowercase().starts_with(&delay.path));
             scenario.set.retain(|(path, _)| !is_fitted(path));
         }
         scenario.overrides(self.axes_override())
     }
 
-    /// The scenario of [`range`](Calibration::range) as the text of a file, as `dynamo-sim fit` writes it. Removing the
-    /// axis `fit` leaves the best fit.
+    /// Returns the scenario of [`range`](Calibration::range) as the text of a file, as `dynamo-sim fit` writes it.
+    /// Removing the axis `fit` leaves the best fit.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the scenario cannot be read with these overrides.
     pub fn range_json(&self, files_in: Option<&Path>) -> Result<String, Error> {
         let scenario = self.scenario.clone().overrides(self.axes_override());
         Ok(rewritten(scenario.sharing_source(), &scenario.set, files_in)?)
@@ -415,65 +480,66 @@ impl Calibration {
         self.axes.as_ref().map(|axes| ("sweep.axes".into(), axes.to_string()))
     }
 
-    /// The predicted P50, P95 and P99 at the consistency levels that were not measured, with their ranges.
+    /// Returns the predicted P50, P95 and P99 at the consistency levels that were not measured, with their ranges.
     pub fn forecasts(&self) -> &[FitForecast] {
         &self.fitted.forecasts
     }
 
-    /// The measurement that would narrow the forecasts most, if one of them may be more than 20 % off.
+    /// Returns the measurement that would narrow the forecasts most, if one of them may be more than 20 % off.
     pub fn advice(&self) -> Option<&str> {
         self.fitted.advice.as_deref()
     }
 
-    /// The free delays as they were fitted.
+    /// Returns the free delays as they were fitted.
     pub fn delays(&self) -> &[FittedDelay] {
         &self.fitted.delays
     }
 
-    /// Measured beside simulated quantiles, for each kind of request.
+    /// Returns the measured and simulated quantiles for each kind of request.
     pub fn series(&self) -> &[ComparedSeries] {
         &self.fitted.series
     }
 
-    /// Warnings about latencies that the fit does not match, and about values that the measurements do not determine.
+    /// Returns warnings about latencies that the fit does not match, and about values that the measurements do not
+    /// determine.
     pub fn warnings(&self) -> &[FitWarning] {
         &self.fitted.warnings
     }
 
-    /// Notices that help to interpret the fit.
+    /// Returns notices that help to interpret the fit.
     pub fn notes(&self) -> &[String] {
         &self.fitted.notes
     }
 
-    /// The comparison as a figure.
+    /// Returns the comparison as a figure.
     pub fn figure(&self) -> Figure {
         Figure::from_drawing(crate::plot::Drawing::Chart(view::fit::figure(&self.name, &self.fitted)))
     }
 
-    /// Everything but the scenario as one JSON object.
+    /// Returns everything except the scenario as one JSON object.
     pub fn json(&self) -> String {
         crate::results::files::pretty(&view::fit::json(&self.name, &self.fitted))
     }
 
-    /// A table with a row for each measured quantile.
+    /// Returns CSV with a row for each measured quantile.
     pub fn csv(&self) -> String {
         view::fit::csv(&self.fitted)
     }
 
-    /// The fit as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the fit as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         view::fit::text(&self.name, &self.fitted, width)
     }
 }
 
-/// The path and the value of each delay in one of the fits, of which 0 is the best.
+/// Returns the path and value of each delay in the fit with this index. Fit 0 is the best.
 fn delays_of_fit(fitted: &Fitted, fit: usize) -> impl Iterator<Item = (String, Json)> {
     fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()))
 }
 
-/// An axis of the equally good fits, and then those of the scenario. `None` without several fits.
-fn axes_with_fits(written: &Spec, fitted: &Fitted) -> Option<Json> {
+/// Returns an axis over the equally good fits, followed by the scenario's own axes, or `None` if there is only one fit.
+fn axes_with_fits(base: &Spec, fitted: &Fitted) -> Option<Json> {
     let count = fitted.delays.first()?.values.len();
     if count < 2 {
         return None;
@@ -483,8 +549,8 @@ fn axes_with_fits(written: &Spec, fitted: &Fitted) -> Option<Json> {
         let label = if fit == 0 { BEST_FIT.into() } else { format!("alt{fit}") };
         points.push(json!({ "label": label, "set": Map::from_iter(delays_of_fit(fitted, fit)) }));
     }
-    // Later axes prevail, so the scenario's own may still vary a fitted delay.
+    // Later axes take precedence, so the scenario's own axes may still vary a fitted delay.
     let mut axes = vec![json!({ "name": FITS, "points": points })];
-    axes.extend(written.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode));
+    axes.extend(base.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode));
     Some(axes.into())
 }

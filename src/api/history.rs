@@ -1,4 +1,5 @@
-//! Recorded histories of operations, ours and those of Jepsen and Porcupine, and whether they are linearizable.
+//! Loads histories of operations, from this simulator or from Jepsen and Porcupine, and checks them for
+//! linearizability.
 
 use std::path::Path;
 
@@ -13,20 +14,36 @@ use crate::scenario::text::{decode, read_file, read_stream};
 /// The value of `initial` that lets each register have a different initial value.
 const ANY: &str = "any";
 
-/// The operations that clients have recorded.
+/// A recorded history of client operations.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{History, Status};
+///
+/// // Process 1 reads the value 1 after it has been overwritten.
+/// let log = "0 :invoke :write 1\n0 :ok :write 1\n\
+///            0 :invoke :write 2\n0 :ok :write 2\n\
+///            1 :invoke :read nil\n1 :ok :read 1\n";
+/// let history = History::from_bytes("history.txt", log.into(), None)?;
+///
+/// assert_eq!(history.operation_count(), 3);
+/// assert_eq!(history.check().status(), Status::Violated);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct History {
     name: String,
     history: history::History,
 }
 
-/// Options of [`History::check_with`].
+/// Options for [`History::check_with`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct HistoryOptions {
-    /// The states that the search may visit for each key; by default a million.
+    /// The maximum number of states that the search may visit per key; by default a million.
     pub budget: u64,
-    /// The initial value of registers; by default none. With `any`, each register may begin with another.
+    /// The initial value of registers; by default none. With `any`, each register may start with a different value.
     pub initial: Option<String>,
 }
 
@@ -36,7 +53,7 @@ impl Default for HistoryOptions {
     }
 }
 
-/// The verdicts on the keys of a history.
+/// The linearizability verdict for each key of a history.
 #[derive(Clone, Debug)]
 pub struct HistoryCheck {
     history: History,
@@ -45,6 +62,10 @@ pub struct HistoryCheck {
 
 impl History {
     /// Reads a history file. If `format` is `None`, the format is detected.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the file cannot be read, is too large, or is not a valid history.
     pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let path = path.as_ref();
         let name = path.to_string_lossy();
@@ -52,6 +73,10 @@ impl History {
     }
 
     /// Reads a history from a stream. Error messages call the stream `name`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if reading fails, or if the content is too large or is not a valid history.
     pub fn from_reader(
         name: &str,
         reader: impl std::io::Read,
@@ -61,6 +86,10 @@ impl History {
     }
 
     /// Reads a history from the content of a file. Error messages call the file `name`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the content is too large, is not text, or is not a valid history.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, format: Option<HistoryFormat>) -> Result<History, Error> {
         let file = decode(bytes, history::MAX_BYTES).map_err(unreadable(name))?;
         let mut history = history::parse(&file.text, format).map_err(|problems| Error::input(problems.text(name)))?;
@@ -68,22 +97,22 @@ impl History {
         Ok(History { name: name.into(), history })
     }
 
-    /// The number of operations that a verdict depends on.
+    /// Returns the number of operations that a verdict depends on.
     pub fn operation_count(&self) -> usize {
         self.history.operations.len()
     }
 
-    /// The notices that arose in reading the file.
+    /// Returns the notices from reading the file.
     pub fn notices(&self) -> &[String] {
         &self.history.notices
     }
 
-    /// The history in this program's format.
+    /// Returns the history in this program's JSON Lines format.
     pub fn jsonl(&self) -> String {
         to_jsonl(&self.history)
     }
 
-    /// The history for Jepsen's tools.
+    /// Returns the history as EDN, for Jepsen's tools.
     pub fn edn(&self) -> String {
         to_edn(&self.history)
     }
@@ -94,12 +123,17 @@ impl History {
     }
 
     /// Checks whether the operations on each key are linearizable, with a search budget and an initial value.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the history's values are numbers and the initial value is not.
     pub fn check_with(self, options: &HistoryOptions) -> Result<HistoryCheck, Error> {
         let number = |value: &String| {
-            let wrong = || Error::input(format!("--initial: the values of {} are numbers (got {value:?})", self.name));
-            self.history.number(value).ok_or_else(wrong)
+            let invalid =
+                || Error::input(format!("--initial: the values of {} are numbers (got {value:?})", self.name));
+            self.history.number(value).ok_or_else(invalid)
         };
-        let is_a_value = self.history.number(ANY).is_some_and(|at| at < self.history.texts.len() as i64);
+        let is_a_value = self.history.number(ANY).is_some_and(|index| index < self.history.texts.len() as i64);
         let keys = match &options.initial {
             Some(word) if word == ANY && !is_a_value => judge_from_any_value(&self.history, options.budget),
             initial => judge(&self.history, initial.as_ref().map(number).transpose()?, options.budget),
@@ -109,12 +143,14 @@ impl History {
 }
 
 impl HistoryCheck {
-    /// Passed if all keys are linearizable. A history in which all operations or all reads failed is inconclusive.
+    /// Returns [`Status::Passed`] if all keys are linearizable. A history in which all operations or all reads failed
+    /// is inconclusive.
     pub fn status(&self) -> Status {
         self.keys().map(|(_, status)| status).max().unwrap_or(Status::Inconclusive)
     }
 
-    /// Each key with its verdict. A register that would be linearizable with another initial value is inconclusive.
+    /// Returns each key with its verdict. A register that would be linearizable with another initial value is
+    /// inconclusive.
     pub fn keys(&self) -> impl Iterator<Item = (&str, Status)> {
         let has_evidence = self.history.history.lack_of_evidence().is_none();
         self.keys.iter().map(move |report| {
@@ -127,12 +163,12 @@ impl HistoryCheck {
         })
     }
 
-    /// The verdicts as the command line prints them, with the operations that cannot be ordered.
+    /// Returns the verdicts as the command line prints them, with the operations that cannot be ordered.
     pub fn text(&self) -> String {
         show::text(&self.history.name, &self.history.history, &self.keys)
     }
 
-    /// The verdicts as a JSON object, with the operations that cannot be ordered.
+    /// Returns the verdicts as a JSON object, with the operations that cannot be ordered.
     pub fn json(&self) -> serde_json::Value {
         show::json(&self.history.name, &self.history.history, &self.keys)
     }

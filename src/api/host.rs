@@ -16,29 +16,51 @@ use crate::cluster::observation::Observer;
 use crate::kernel::time::{SimTime, Span};
 
 /// The embedding program, which controls threads, cancellation and progress reports. A host never changes a result.
+///
+/// # Examples
+///
+/// ```
+/// use std::sync::Arc;
+/// use dynamo_sim::{Error, Host, Scenario};
+///
+/// struct Cancelled;
+///
+/// impl Host for Cancelled {
+///     fn is_stopped(&self) -> bool {
+///         true
+///     }
+/// }
+///
+/// let scenario = Scenario::example("smallest")?.host(Arc::new(Cancelled));
+/// assert!(matches!(scenario.run(), Err(Error::Interrupted(_))));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub trait Host: Send + Sync {
-    /// The number of parallel runs, by default one for each CPU. With 1, no thread is started.
+    /// Returns the number of parallel runs, by default one per CPU. With 1, no thread is spawned.
     fn threads(&self) -> usize {
         Threads(0).threads()
     }
 
-    /// Whether to cancel the work with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so.
-    /// Measured runs and those of shrinking poll every thousand events, and a trace between lines. Diagrams, exports,
-    /// playbacks and the trials of a prediction run to their end.
+    /// Returns whether to cancel the work with [`Error::Interrupted`](crate::Error::Interrupted). Once it has returned
+    /// `true`, it must keep doing so.
+    ///
+    /// Measured runs and shrinking poll this every thousand events, and a trace polls it between lines. Diagrams,
+    /// exports, playbacks and the trials of a prediction run to completion.
     fn is_stopped(&self) -> bool {
         false
     }
 
-    /// Calls `work` and catches its panic, so that a bug in one run does not end the others.
+    /// Calls `work` and catches any panic, so that a bug in one run does not abort the others.
     ///
     /// # Errors
-    /// The message of the panic.
+    ///
+    /// Returns the panic message if `work` panics.
     fn catch(&self, work: &mut dyn FnMut()) -> Result<(), String> {
-        // A run shares no state, so nothing inconsistent remains.
+        // Runs share no state, so unwinding leaves nothing inconsistent.
         catch_unwind(AssertUnwindSafe(work)).map_err(|payload| message(&*payload).into())
     }
 
-    /// Reports progress, from any thread.
+    /// Receives a progress report. May be called from any thread.
     fn progress(&self, _progress: Progress<'_>) {}
 }
 
@@ -47,7 +69,7 @@ fn message(payload: &(dyn Any + Send)) -> &str {
     text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }
 
-/// A host with this number of threads; 0 means one for each CPU that the process may use.
+/// A host that uses this number of threads. Zero means one for each CPU that the process may use.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Threads(pub usize);
 
@@ -60,38 +82,98 @@ impl Host for Threads {
 /// A progress report to a [`Host`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "a field whose name says it has no comment")]
 pub enum Progress<'a> {
     /// The fraction of its `duration` that a run has simulated, from 0 to 1.
     Time(f64),
     /// The fraction of its `settle` period that a run has simulated, after the clients have stopped.
     Settling(f64),
-    /// A sweep begins, or one of its runs has ended. `total` runs are certain. A choice adds more in rounds, and probably ends
-    /// with `expected`.
+    /// A sweep has started, or one of its runs has finished.
     #[non_exhaustive]
-    Runs { done: usize, total: usize, expected: usize },
-    /// A check begins, or has judged another seed. If that seed failed, `lines` describes the failure.
+    Runs {
+        /// The number of finished runs.
+        done: usize,
+        /// The number of runs that are certain to be needed. An adaptive sweep adds more in rounds.
+        total: usize,
+        /// The number of runs with which the sweep will probably end.
+        expected: usize,
+    },
+    /// A check has started, or has evaluated another seed.
     #[non_exhaustive]
-    Seeds { done: u64, total: u64, failing: u64, lines: Option<&'a str> },
-    /// A check has judged its seeds, and has repeated `done` runs to find the causes of harms.
+    Seeds {
+        /// The number of evaluated seeds.
+        done: u64,
+        /// The number of seeds to evaluate.
+        total: u64,
+        /// The number of failing seeds so far.
+        failing: u64,
+        /// A description of the failure, if the latest seed failed.
+        lines: Option<&'a str>,
+    },
+    /// A check has evaluated its seeds, and is repeating runs to find the causes of harms.
     #[non_exhaustive]
-    Experiments { done: u64, budget: u64 },
-    /// An exhaustive check has run `done` stories of a setting, and is at those with so many faults. `setting` counts from 0.
+    Experiments {
+        /// The number of repeated runs.
+        done: u64,
+        /// The maximum number of repeated runs.
+        budget: u64,
+    },
+    /// An exhaustive check is searching the executions of a setting.
     #[non_exhaustive]
-    Stories { setting: usize, settings: usize, faults: u32, done: u64, budget: u64 },
-    /// An exhaustive check has found a story that fails it. `line` names the property and the number of faults.
+    Stories {
+        /// The 0-based number of the setting.
+        setting: usize,
+        /// The number of settings.
+        settings: usize,
+        /// The number of faults in the executions now being searched.
+        faults: u32,
+        /// The number of executions run for this setting.
+        done: u64,
+        /// The maximum number of executions per setting.
+        budget: u64,
+    },
+    /// An exhaustive check has found a counterexample that fails the check.
     #[non_exhaustive]
-    Counterexample { line: &'a str },
+    Counterexample {
+        /// A message that names the property and the number of faults.
+        line: &'a str,
+    },
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
-    Shrinking { runs: u64, budget: u64, operations: usize, faults: usize },
-    /// An estimate of nines has simulated another failure episode. `setting` counts from 0.
+    Shrinking {
+        /// The number of runs so far.
+        runs: u64,
+        /// The maximum number of runs.
+        budget: u64,
+        /// The number of operations in the smallest scenario so far.
+        operations: usize,
+        /// The number of faults in the smallest scenario so far.
+        faults: usize,
+    },
+    /// An estimate of nines has simulated another failure episode.
     #[non_exhaustive]
-    Episodes { setting: usize, settings: usize, done: u64, budget: u64 },
-    /// A fit has simulated more runs. `error` is the largest relative error of a quantile after its last round.
+    Episodes {
+        /// The 0-based number of the setting.
+        setting: usize,
+        /// The number of settings.
+        settings: usize,
+        /// The number of episodes simulated for this setting.
+        done: u64,
+        /// The maximum number of episodes per setting.
+        budget: u64,
+    },
+    /// A fit has simulated more runs.
     #[non_exhaustive]
-    Fitting { rounds: u32, runs: u64, runs_max: u64, error: Option<f64> },
-    /// A line that the user should read now.
+    Fitting {
+        /// The number of finished search rounds.
+        rounds: u32,
+        /// The number of runs so far.
+        runs: u64,
+        /// The maximum number of runs.
+        runs_max: u64,
+        /// The largest relative error of a quantile after the latest round.
+        error: Option<f64>,
+    },
+    /// A message that should be shown to the user immediately.
     Message(&'a str),
 }
 
@@ -100,6 +182,7 @@ pub enum Progress<'a> {
 const GATHERING: Duration = Duration::from_millis(5);
 
 impl dyn Host + '_ {
+    /// Calls `work` and catches any panic, unless the host has already cancelled.
     pub(super) fn guarded<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
         if self.is_stopped() {
             return Err(Abort::Stopped);
@@ -107,51 +190,56 @@ impl dyn Host + '_ {
         self.caught(work)
     }
 
-    /// Calls `work` and catches its panic, even if the host has asked to stop.
+    /// Calls `work` and catches any panic, even if the host has cancelled.
     pub(super) fn caught<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
         let mut work = Some(work);
         let mut result = None;
         match self.catch(&mut || result = work.take().map(|work| work())) {
             Ok(()) => Ok(result.expect("a host does the work that it is given")),
-            Err(why) => Err(Abort::Panic(why)),
+            Err(message) => Err(Abort::Panic(message)),
         }
     }
 
-    /// Simulates a run that reports its progress and can be stopped.
+    /// Simulates a run with progress reports and cancellation.
     pub(super) fn simulate(
         &self,
         config: &RunConfig,
         setting: u32,
         checks: &Arc<Checks>,
         keeps_all: bool,
-        other: Option<&mut dyn Observer>,
+        observer: Option<&mut dyn Observer>,
     ) -> Result<RunResult, Abort> {
         let mut reported = -1.0;
-        let mut goes_on = |now: SimTime| {
-            let shares = shares_done(config, now);
-            if shares >= reported + 0.002 {
-                reported = shares;
-                self.progress(if shares <= 1.0 { Progress::Time(shares) } else { Progress::Settling(shares - 1.0) });
+        let mut should_continue = |now: SimTime| {
+            let progress = shares_done(config, now);
+            if progress >= reported + 0.002 {
+                reported = progress;
+                self.progress(if progress <= 1.0 {
+                    Progress::Time(progress)
+                } else {
+                    Progress::Settling(progress - 1.0)
+                });
             }
             !self.is_stopped()
         };
-        let others = other.into_iter().collect();
-        self.guarded(|| simulate_while(config, setting, checks, keeps_all, others, &mut goes_on))?.ok_or(Abort::Stopped)
+        let observers = observer.into_iter().collect();
+        self.guarded(|| simulate_while(config, setting, checks, keeps_all, observers, &mut should_continue))?
+            .ok_or(Abort::Stopped)
     }
 
-    /// Works on the items in parallel, and gives each result to `take` on this thread as it comes. The first error of
-    /// `take` ends the work.
+    /// Applies `work` to the items in parallel, and passes each result with its index to `consume` on this thread as it
+    /// arrives. The first error from `consume` stops the work.
     pub(super) fn for_each<T: Sync, R: Send, E>(
         &self,
         items: &[T],
         work: impl Fn(&T) -> R + Sync,
-        mut take: impl FnMut(usize, R) -> Result<(), E>,
+        mut consume: impl FnMut(usize, R) -> Result<(), E>,
     ) -> Result<(), E> {
         let threads = self.threads().min(items.len());
         let counter = AtomicUsize::new(0);
         let next = || {
-            let at = counter.fetch_add(1, Ordering::Relaxed);
-            items.get(at).map(|item| (at, work(item)))
+            let index = counter.fetch_add(1, Ordering::Relaxed);
+            items.get(index).map(|item| (index, work(item)))
         };
         if threads > 1 {
             thread::scope(|scope| {
@@ -166,26 +254,26 @@ impl dyn Host + '_ {
                     }
                 }
                 drop(sender);
-                while let Ok((at, result)) = receiver.try_recv().or_else(|_| {
+                while let Ok((index, result)) = receiver.try_recv().or_else(|_| {
                     if items.len().saturating_sub(counter.load(Ordering::Relaxed)) > 64 {
                         thread::park_timeout(GATHERING);
                     }
                     receiver.recv()
                 }) {
-                    take(at, result)?;
+                    consume(index, result)?;
                 }
                 Ok(())
             })?;
         }
         // This thread does all the work if only one thread is allowed, or if no worker could be spawned.
-        std::iter::from_fn(next).try_for_each(|(at, result)| take(at, result))
+        std::iter::from_fn(next).try_for_each(|(index, result)| consume(index, result))
     }
 
-    /// The results of parallel work, in the order of the items.
+    /// Applies `work` to the items in parallel, and returns the results in the order of the items.
     pub(super) fn map<T: Sync, R: Send>(&self, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
         let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
-        let Ok(()) = self.for_each(items, work, |at, result| {
-            results[at] = Some(result);
+        let Ok(()) = self.for_each(items, work, |index, result| {
+            results[index] = Some(result);
             Ok::<(), std::convert::Infallible>(())
         });
         results.into_iter().map(|result| result.expect("every item was worked on")).collect()
@@ -196,13 +284,13 @@ impl dyn Host + '_ {
     }
 }
 
-/// From 0 to 1 during the load, and on to 2 while the run settles. The two are reported separately, because a second of
-/// load takes many times as long as a quiet one.
+/// Returns a run's progress: 0 to 1 during the load, and 1 to 2 while it settles. The two phases are reported
+/// separately, because a second under load takes many times as long to simulate as an idle one.
 fn shares_done(config: &RunConfig, now: SimTime) -> f64 {
-    let share = |part: Span, whole: Span| if part < whole { part.as_ms() / whole.as_ms() } else { 1.0 };
+    let fraction = |part: Span, whole: Span| if part < whole { part.as_ms() / whole.as_ms() } else { 1.0 };
     match config.duration {
         None => 0.0,
-        Some(end) if now <= end => share(now.since(SimTime::ZERO), end.since(SimTime::ZERO)),
-        Some(end) => 1.0 + share(now.since(end), config.settle),
+        Some(end) if now <= end => fraction(now.since(SimTime::ZERO), end.since(SimTime::ZERO)),
+        Some(end) => 1.0 + fraction(now.since(end), config.settle),
     }
 }

@@ -1,4 +1,4 @@
-//! The files that `import` and `fit` read.
+//! Input files for `import`, `fit` and the reference curves of figures.
 
 use std::fmt;
 use std::path::Path;
@@ -18,19 +18,27 @@ pub struct InputFile {
 impl InputFile {
     pub(super) const STANDARD_INPUT: &str = "<stdin>";
 
-    /// Reads a file in any encoding that a data file may have. It may be compressed with gzip.
+    /// Reads a file in any encoding that a data file may have. The file may be compressed with gzip.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the file cannot be read, is not text, or is too large.
     pub fn load(path: impl AsRef<Path>) -> Result<InputFile, Error> {
         let name = path.as_ref().to_string_lossy();
         InputFile::from_bytes(&name, read_file(path.as_ref(), MAX_BYTES).map_err(|error| error.in_file(&name))?)
     }
 
-    /// Reads an input file from a stream, which messages call `<stdin>`.
+    /// Reads an input file from a stream, which error messages call `<stdin>`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if reading fails, or if the content is not text or is too large.
     pub fn from_reader(reader: impl std::io::Read) -> Result<InputFile, Error> {
         let name = InputFile::STANDARD_INPUT;
         InputFile::from_bytes(name, read_stream(reader, MAX_BYTES).map_err(|error| error.in_file(name))?)
     }
 
-    /// A text that is in memory, such as pasted output.
+    /// Creates an input file from text in memory, such as pasted output.
     pub fn from_text(name: &str, text: &str) -> InputFile {
         InputFile { name: name.into(), text: text.into() }
     }

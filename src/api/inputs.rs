@@ -1,4 +1,4 @@
-//! Keeps a command from writing over a file that it reads, a scenario, or a file of finished results.
+//! Prevents a command from overwriting its input files, a scenario, or finished results.
 
 use std::path::{Path, PathBuf};
 
@@ -18,7 +18,8 @@ pub(crate) fn protect_files(output: &Path, inputs: &[impl AsRef<Path>]) -> Resul
     protect_inputs(output, inputs)
 }
 
-/// Fails if `output` holds a scenario. Results do not record the path of theirs, so only the content can identify it.
+/// Fails if `output` holds a scenario. Results do not record their scenario's path, so only the content can identify
+/// it.
 #[cfg(feature = "cli")]
 pub(crate) fn protect_scenarios(output: &Path) -> Result<(), Error> {
     if crate::scenario::file_kind::looks_like_scenario(output) {
@@ -28,7 +29,7 @@ pub(crate) fn protect_scenarios(output: &Path) -> Result<(), Error> {
 }
 
 fn protect_inputs(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
-    // A terminal or a pipe may be both.
+    // A terminal or a pipe may be both input and output.
     if output.is_file() && inputs.iter().any(|input| is_same_path(input.as_ref(), output)) {
         return Err(refusal(output, "is an input of this command"));
     }
@@ -73,7 +74,7 @@ impl Scenario {
         protect_inputs(output, self.file.as_slice())
     }
 
-    /// As [`Scenario::protect_from`], for a derived scenario, which may take the place of the scenario's own file.
+    /// Like [`Scenario::check_output`], but for a derived scenario, which may replace the scenario's own file.
     pub(crate) fn protect_from_rewrite(&self, output: &Path) -> Result<(), Error> {
         if !output.is_file() {
             return Ok(());
@@ -87,11 +88,11 @@ impl Scenario {
         Ok(())
     }
 
-    /// Fails if results in `directory` could take the place of this scenario or of a file that it needs.
+    /// Fails if results in `directory` could overwrite this scenario or a file that it needs.
     pub(super) fn protect_from_results(&self, directory: &Path, loaded: &Loaded) -> Result<(), Error> {
         let mut inputs = self.needed_files(loaded);
         if let Some(file) = &self.file {
-            // The stored scenario of results may run into them again, since it is written back as it is.
+            // A stored scenario may be run into its own result directory, since it is written back unchanged.
             let is_written_back =
                 file.ends_with("scenario.json") && std::fs::read(file).is_ok_and(|text| text == loaded.text.as_bytes());
             if !is_written_back {
@@ -104,7 +105,7 @@ impl Scenario {
         Ok(())
     }
 
-    /// The bases and the data files.
+    /// Returns the paths of the base scenarios and the data files.
     fn needed_files(&self, loaded: &Loaded) -> Vec<PathBuf> {
         let mut files = Vec::new();
         if let Some(Ok(bases)) = self.source.bases() {

@@ -1,5 +1,5 @@
-//! The public API: everything that the crate's root exports. The command line, Python and WebAssembly use nothing below
-//! it.
+//! The public API, re-exported from the crate root. The command line and the Python and WebAssembly bindings use only
+//! this layer.
 
 mod check;
 mod check_causes;

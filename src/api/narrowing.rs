@@ -1,5 +1,5 @@
-//! Narrows a sweep to some points of its axes, or gives it others. It does so by overrides, which results record, so that
-//! their runs can be resumed and replayed like any others.
+//! Restricts a sweep to some points of its axes (`--where`), or adds axes and replaces their points (`--axis`). Both
+//! work through overrides, which results record, so that their runs can be resumed and replayed like any others.
 
 use std::collections::BTreeSet;
 
@@ -30,16 +30,16 @@ impl Scenario {
             let found = self.clone().setting_with(axis, value).chosen_settings(&loaded);
             found.map_err(|error| self.error(format!("--where: {error}")))?;
         }
-        let written = file["expect"].as_array().cloned().unwrap_or_default();
-        let mut expectations = written.clone();
+        let original = file["expect"].as_array().cloned().unwrap_or_default();
+        let mut expectations = original.clone();
         let mut settings = Vec::from_iter(&loaded.settings);
         for (number, axis) in loaded.base.sweep.axes.iter().enumerate() {
             let name = written_name(&axis.name.0);
-            let all = points_of(axis);
+            let all_points = points_of(axis);
             let is_chosen =
-                |point: &Scalar| only.iter().any(|(on, at)| written_name(on) == name && *at == point.label());
-            let kept = (0..all.len()).filter(|at| is_chosen(&all[*at])).map(Some).collect();
-            let points = Points { axis: name, kept, all };
+                |point: &Scalar| only.iter().any(|(key, label)| written_name(key) == name && *label == point.label());
+            let kept = (0..all_points.len()).filter(|index| is_chosen(&all_points[*index])).map(Some).collect();
+            let points = Points { axis: name, kept, all: all_points };
             if !points.kept.is_empty() {
                 settings.retain(|setting| is_chosen(&setting.values[number].value));
                 let field = if axis.values.is_some() { "values" } else { "points" };
@@ -57,17 +57,17 @@ impl Scenario {
         expectations.retain(|expectation| {
             !expectation.is_null() && is_met(&expectation["where"]) && is_met(&expectation["versus"]["where"])
         });
-        let note = self.left_out(&written, &expectations, "--where");
-        if expectations != written {
+        let note = self.left_out(&original, &expectations, "--where");
+        if expectations != original {
             self.set.push(("expect".into(), Json::Array(expectations).to_string()));
         }
         Ok((self, note))
     }
 
-    /// Adds an axis for each path and its values, or gives these values to the axis that the path has. Also returns a
-    /// note if expectations about other values were dropped.
-    pub(crate) fn with_axes(mut self, given: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
-        if given.is_empty() {
+    /// Adds an axis for each path and its values, or replaces the values of the existing axis for that path. Also
+    /// returns a note if expectations about other values were dropped.
+    pub(crate) fn with_axes(mut self, requested: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
+        if requested.is_empty() {
             return Ok((self, None));
         }
         let draft = Draft::read(self.sharing_source(), &self.set)?;
@@ -75,59 +75,63 @@ impl Scenario {
             Some(base) => base.sweep.axes,
             None => draft.understand()?.base.sweep.axes,
         };
-        let written = draft.to_json()["expect"].as_array().cloned().unwrap_or_default();
+        let original = draft.to_json()["expect"].as_array().cloned().unwrap_or_default();
         let mut axes: Vec<_> = file_axes.iter().map(Decode::encode).collect();
-        let mut expectations = written.clone();
+        let mut expectations = original.clone();
 
-        for (number, (path, values)) in given.iter().enumerate() {
-            let refuse = |reason: &str| self.error(format!("--axis {path}: {reason}"));
-            let values = axis_values(values).map_err(refuse)?;
+        for (number, (path, values)) in requested.iter().enumerate() {
+            let invalid = |reason: &str| self.error(format!("--axis {path}: {reason}"));
+            let values = axis_values(values).map_err(invalid)?;
             let field = intended_path(path, &file_axes);
-            if given[..number].iter().any(|(earlier, _)| draft.is_same_path(field, intended_path(earlier, &file_axes)))
+            if requested[..number]
+                .iter()
+                .any(|(earlier, _)| draft.is_same_path(field, intended_path(earlier, &file_axes)))
             {
-                return Err(refuse("is given twice"));
+                return Err(invalid("is given twice"));
             }
-            let Some(at) = replaced_axis(&draft, &file_axes, path).map_err(|reason| refuse(&reason))? else {
+            let Some(index) = replaced_axis(&draft, &file_axes, path).map_err(|reason| invalid(&reason))? else {
                 let paths = file_axes.iter().filter_map(|axis| axis.path.as_deref());
-                let name = axis_name(path, paths.chain(given.iter().map(|(path, _)| path.as_str())));
+                let name = axis_name(path, paths.chain(requested.iter().map(|(path, _)| path.as_str())));
                 axes.push(json!({ "name": name, "path": long_path(path), "values": values }));
                 continue;
             };
-            let all = points_of(&file_axes[at]);
-            let kept = values.iter().map(|value| all.iter().position(|point| matches_point(value, point, &all)));
-            let points = Points { axis: &file_axes[at].name, kept: kept.collect(), all };
+            let all_points = points_of(&file_axes[index]);
+            let kept =
+                values.iter().map(|value| all_points.iter().position(|point| matches_point(value, point, &all_points)));
+            let points = Points { axis: &file_axes[index].name, kept: kept.collect(), all: all_points };
             for expectation in &mut expectations {
                 *expectation = points.narrow(expectation.take()).unwrap_or_default();
             }
-            axes[at]["values"] = values.into();
+            axes[index]["values"] = values.into();
         }
 
         self.set.push(("sweep.axes".into(), Json::Array(axes).to_string()));
-        // One by one, since `--require` would add its bounds to an override of the whole list.
+        // Override each expectation separately, since `--require` would add its bounds to an override of the whole
+        // list.
         for (number, expectation) in expectations.iter().enumerate() {
-            if *expectation != written[number] {
+            if *expectation != original[number] {
                 self.set.push((format!("expect.{number}"), expectation.to_string()));
             }
         }
-        let note = self.left_out(&written, &expectations, "--axis");
+        let note = self.left_out(&original, &expectations, "--axis");
         Ok((self, note))
     }
 
-    /// A note if `option` has left fewer expectations than were written.
-    fn left_out(&self, written: &[Json], left: &[Json], option: &str) -> Option<String> {
-        let [written, left] =
-            [written, left].map(|all| all.iter().filter(|expectation| !expectation.is_null()).count());
+    /// Returns a note if `option` has dropped any of the original expectations.
+    fn left_out(&self, original: &[Json], remaining: &[Json], option: &str) -> Option<String> {
+        let [original, remaining] = [original, remaining]
+            .map(|expectations| expectations.iter().filter(|expectation| !expectation.is_null()).count());
         let file = self.argument();
-        let what = pluralize(written - left, "expectation");
-        if left < written {
-            Some(format!("{file}: note: {option} leaves out {what} about other settings"))
+        let dropped = pluralize(original - remaining, "expectation");
+        if remaining < original {
+            Some(format!("{file}: note: {option} leaves out {dropped} about other settings"))
         } else {
             None
         }
     }
 }
 
-/// The values of `A,B,C`, with or without brackets around them. Each is JSON, or else a text.
+/// Parses `A,B,C`, with or without surrounding brackets. Each value is parsed as JSON, or else taken as a string.
 fn axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     let text = text.trim();
     let list = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
@@ -156,7 +160,7 @@ fn axis_value(text: &str) -> Result<Json, &'static str> {
     Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
 }
 
-/// The index of the axis whose name hides a short path such as `nodes`. No name hides `n`, `r` or `w`.
+/// Returns the index of the axis whose name shadows a short path such as `nodes`. No name shadows `n`, `r` or `w`.
 fn axis_hiding(path: &str, axes: &[Axis]) -> Option<usize> {
     if matches!(path, "n" | "r" | "w" | "N" | "R" | "W") || with_omitted_prefix(path).is_none() {
         return None;
@@ -168,7 +172,8 @@ fn intended_path<'a>(path: &'a str, axes: &'a [Axis]) -> &'a str {
     axis_hiding(path, axes).and_then(|index| axes[index].path.as_deref()).unwrap_or(path)
 }
 
-/// The index of the file's axis that has this path or name. One whose points set the field cannot be replaced.
+/// Returns the index of the file's axis with this path or name. Fails if the points of an axis set the field, since
+/// such an axis cannot be replaced.
 fn replaced_axis(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
     if let Some(index) = axis_hiding(path, axes) {
         return Ok(Some(index));
@@ -184,7 +189,7 @@ fn replaced_axis(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<
     Ok(by_path.or(by_name))
 }
 
-/// The parts between those commas that belong to no object.
+/// Splits `list` at the commas that are outside any JSON object.
 fn split_outside_braces(list: &str) -> Vec<&str> {
     let mut depth = 0;
     let parts = list.split(|character| {
@@ -199,22 +204,24 @@ fn split_outside_braces(list: &str) -> Vec<&str> {
 }
 
 fn meets(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {
-    setting.values.iter().zip(axes).all(|(at, axis)| {
-        condition.get(written_name(&at.axis)).is_none_or(|wanted| matches_point(wanted, &at.value, &points_of(axis)))
+    setting.values.iter().zip(axes).all(|(point, axis)| {
+        condition
+            .get(written_name(&point.axis))
+            .is_none_or(|wanted| matches_point(wanted, &point.value, &points_of(axis)))
     })
 }
 
-/// Whether the value `wanted` of a `where` condition refers to `point` among the `points` of its axis.
+/// Returns whether the value `wanted` of a `where` condition refers to `point` among the `points` of its axis.
 fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
     let wanted = match wanted {
-        Json::Array(all) => return all.iter().any(|item| matches_point(item, point, points)),
+        Json::Array(items) => return items.iter().any(|item| matches_point(item, point, points)),
         Json::String(label) => label.clone(),
         other => other.to_string(),
     };
     label_meant(&wanted, &points.iter().map(Scalar::label).collect::<Vec<_>>()) == Some(&point.label())
 }
 
-/// The points of one axis.
+/// Maps the new points of one axis to its original points.
 struct Points<'a> {
     axis: &'a str,
     all: Vec<Scalar>,
@@ -225,11 +232,11 @@ struct Points<'a> {
 impl Points<'_> {
     /// Filters a list that has one member for each point down to the members of the kept points.
     fn kept_of(&self, list: &Json) -> Json {
-        self.kept.iter().map(|at| at.map_or(Json::Null, |at| list[at].clone())).collect()
+        self.kept.iter().map(|index| index.map_or(Json::Null, |index| list[index].clone())).collect()
     }
 
     fn keeps(&self, value: &Json) -> bool {
-        self.kept.iter().flatten().any(|at| matches_point(value, &self.all[*at], &self.all))
+        self.kept.iter().flatten().any(|index| matches_point(value, &self.all[*index], &self.all))
     }
 
     /// Narrows an expectation to the kept points. Returns `None` if it needs a point that is not kept.

@@ -1,4 +1,4 @@
-//! Durability and availability from failure rates.
+//! Estimates durability and availability from failure rates.
 
 #[cfg(not(target_family = "wasm"))]
 mod files;
@@ -25,7 +25,27 @@ const PRECISION_MIN: f64 = 0.001;
 /// The default number of episodes for a setting.
 const BUDGET: u64 = 20_000;
 
-/// The durability and availability of each setting.
+/// The estimated durability and availability of each setting.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2,
+///   "cluster": { "nodes": 3, "replication": { "n": 3, "r": 2, "w": 3, "quorum": "strict" } },
+///   "failures": { "machine": { "mtbf": "8760h", "back_after": "1h" } }
+/// }"#)?;
+/// let nines = scenario.nines()?;
+///
+/// // Writes need all three nodes, and each node is down for one hour a year.
+/// let setting = nines.settings().next().expect("there is one setting");
+/// let unavailability = setting.writes_without_quorum().expect("the estimate is conclusive").value;
+/// assert!((unavailability / (3.0 / 8760.0) - 1.0).abs() < 0.05);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
+#[doc(alias = "Durability", alias = "Availability")]
 pub struct Nines {
     loaded: Loaded,
     goal: Goal,
@@ -40,11 +60,21 @@ pub struct Nines {
 pub struct NinesSetting<'a>(&'a SettingRisks, &'a [String]);
 
 impl Scenario {
-    /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums.
+    /// Estimates from the scenario's `failures` how likely each setting is to lose data or its quorums. See [`Nines`]
+    /// for an example.
     ///
     /// With a [`precision`](Scenario::precision) or a [`budget`](Scenario::budget), simulated failure episodes
     /// cross-check the losses caused by single disks, until either limit is reached. A limit that is not given defaults
     /// to 0.2, or 20,000 episodes.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if the scenario has no `failures` or they cannot be modelled, if several seeds or a setting
+    ///   were selected, if the precision is not between 0.001 and 1, or if the budget is out of range.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if a simulated episode panics.
     pub fn nines(&self) -> Result<Nines, Error> {
         let (loaded, goal) = self.nines_goal()?;
         self.estimate(loaded, goal, |_, _| Ok(()))
@@ -85,19 +115,23 @@ impl Scenario {
         loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
         let mut rows = Vec::new();
-        let mut known = KnownRepairs::default();
+        let mut known_repairs = KnownRepairs::default();
         for setting in &loaded.settings {
             let host = &*self.host;
             let settings = loaded.settings.len();
             let runner = Parallel { host, setting: rows.len(), settings, budget: goal.budget, done: AtomicU64::new(0) };
-            rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(Some(&goal), &mut known, &runner)?);
+            rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(
+                Some(&goal),
+                &mut known_repairs,
+                &runner,
+            )?);
         }
         drop(first);
         Ok(Nines { loaded, goal, notes: rows.iter().map(SettingRisks::all_notes).collect(), rows })
     }
 }
 
-/// Runs the episodes of a setting in a host.
+/// Runs the episodes of a setting on a host's threads.
 struct Parallel<'a> {
     host: &'a dyn Host,
     setting: usize,
@@ -125,22 +159,22 @@ impl Runner for Parallel<'_> {
 }
 
 impl Nines {
-    /// The name of the scenario.
+    /// Returns the name of the scenario.
     pub fn name(&self) -> &str {
         &self.loaded.name
     }
 
-    /// `Inconclusive` if some estimate cannot be trusted, otherwise `Passed`.
+    /// Returns `Inconclusive` if any estimate cannot be trusted, and `Passed` otherwise.
     pub fn status(&self) -> Status {
         SettingRisks::worst_status(&self.rows)
     }
 
-    /// The nines of each setting.
+    /// Returns the nines of each setting.
     pub fn settings(&self) -> impl Iterator<Item = NinesSetting<'_>> {
         self.rows.iter().zip(&self.notes).map(|(row, notes)| NinesSetting(row, notes))
     }
 
-    /// A figure for each axis that has several values.
+    /// Returns a figure for each axis that has several values.
     pub fn figures(&self) -> Vec<Figure> {
         view::figures::nines::all(self.name(), &self.rows)
             .into_iter()
@@ -149,18 +183,18 @@ impl Nines {
             .collect()
     }
 
-    /// All estimates as one JSON object.
+    /// Returns all estimates as one JSON object.
     pub fn json(&self) -> String {
         let Nines { loaded, goal, rows, .. } = self;
         pretty(&view::nines::json(&loaded.name, &hash(loaded), goal, rows, &loaded.notices))
     }
 
-    /// The estimates as CSV, with one number in each row.
+    /// Returns the estimates as CSV, with one number in each row.
     pub fn csv(&self) -> Vec<u8> {
         view::nines::csv(&crate::results::tables::axes(&self.loaded), &self.rows)
     }
 
-    /// The estimates as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the estimates as the command line prints them, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         view::terminal::nines(&super::replay::title(&self.loaded, &self.loaded.notices, width), &self.goal, &self.rows)
@@ -172,97 +206,97 @@ fn hash(loaded: &Loaded) -> String {
 }
 
 impl NinesSetting<'_> {
-    /// The name of each sweep axis, with its value in this setting.
+    /// Returns the name of each sweep axis, with its value in this setting.
     pub fn values(&self) -> &[(String, String)] {
         &self.0.values
     }
 
-    /// The chance of losing an acknowledged write in a year. It includes [`any_loss`](Self::any_loss), and the writes that
-    /// have fewer copies because owners were down.
+    /// Returns the probability of losing an acknowledged write in a year. This includes [`any_loss`](Self::any_loss),
+    /// and writes that have fewer replicas because owners were down.
     pub fn lost_write(&self) -> Option<Risk> {
         self.0.risk(RiskKind::LostWrite)
     }
 
-    /// The probability of losing some fully replicated data in a year.
+    /// Returns the probability of losing some fully replicated data in a year.
     pub fn any_loss(&self) -> Option<Risk> {
         self.0.risk(RiskKind::AnyLoss)
     }
 
-    /// The expected share of the data that is lost in a year.
+    /// Returns the expected fraction of the data that is lost in a year.
     pub fn lost_share(&self) -> Option<Risk> {
         self.0.risk(RiskKind::LostShare)
     }
 
-    /// The share of time in which the reads of a key lack their quorum.
+    /// Returns the fraction of time in which reads of a key lack their quorum.
     pub fn reads_without_quorum(&self) -> Option<Risk> {
         self.0.risk(RiskKind::Reads)
     }
 
-    /// The share of time in which the writes of a key lack their quorum; `None` also at the level `any`, which needs no
-    /// owner.
+    /// Returns the fraction of time in which writes of a key lack their quorum. Also returns `None` at the consistency
+    /// level `any`, which needs no owner.
     pub fn writes_without_quorum(&self) -> Option<Risk> {
         self.0.risk(RiskKind::Writes)
     }
 
-    /// How often in a year some range loses the quorum of its reads.
+    /// Returns how often in a year some range loses the quorum of its reads.
     pub fn read_outages(&self) -> Option<Risk> {
         self.0.risk(RiskKind::ReadOutages)
     }
 
-    /// How often in a year some range loses the quorum of its writes.
+    /// Returns how often in a year some range loses the quorum of its writes.
     pub fn write_outages(&self) -> Option<Risk> {
         self.0.risk(RiskKind::WriteOutages)
     }
 
-    /// The kind of failure that contributes most to a metric such as `loss.chance`; `None` unless several kinds of
-    /// failure can cause it.
+    /// Returns the kind of failure that contributes most to a metric such as `loss.chance`, or `None` unless several
+    /// kinds of failure can cause it.
     pub fn main_cause(&self, metric: &str) -> Option<&Cause> {
         self.0.causes[RiskKind::ALL.iter().position(|kind| kind.word() == metric)?].as_ref()
     }
 
-    /// The probability of any loss and the share of data lost, as the simulated episodes estimate them. Both count only
-    /// failures of single disks.
+    /// Returns the probability of any loss and the fraction of data lost, as estimated by the simulated episodes. Both
+    /// count only failures of single disks.
     pub fn simulated_losses(&self) -> Option<(Risk, Risk)> {
         self.0.check.as_ref().and_then(|check| check.risks[0].zip(check.risks[1]))
     }
 
-    /// The expected number of losses in a year.
+    /// Returns the expected number of losses in a year.
     pub fn losses_per_year(&self) -> Option<f64> {
         self.0.losses_per_year
     }
 
-    /// The mean share of the data that one loss takes.
+    /// Returns the mean fraction of the data that one loss destroys.
     pub fn loss_size(&self) -> Option<f64> {
         self.0.loss_size
     }
 
-    /// The mean time from the failure of a disk until all copies are restored.
+    /// Returns the mean time from the failure of a disk until all copies are restored.
     pub fn repair_time(&self) -> Option<Duration> {
         self.0.repair_time.map(|time| Duration::from_nanos(time.0))
     }
 
-    /// The number of simulated failure episodes that cross-check the losses; 0 without a precision or a budget.
+    /// Returns the number of simulated failure episodes that cross-check the losses; 0 without a precision or a budget.
     pub fn episodes(&self) -> u64 {
         self.0.check.as_ref().map_or(0, |check| check.episodes)
     }
 
-    /// Why estimates are inconclusive; empty if none is.
+    /// Returns the reasons why estimates are inconclusive. The list is empty if all are conclusive.
     pub fn doubts(&self) -> &[String] {
         &self.0.doubts
     }
 
-    /// Notices about where the estimates depart from what the scenario says, and from real clusters.
+    /// Returns notices about where the estimates depart from the scenario and from real clusters.
     pub fn notes(&self) -> &[String] {
         self.1
     }
 
-    /// The likeliest way to lose data, as the text of a scenario; `None` if no disk is lost.
+    /// Returns the likeliest way to lose data as the text of a scenario, or `None` if no disk is lost.
     pub fn likeliest_loss(&self) -> Option<String> {
         self.0.story.as_ref().map(ToString::to_string)
     }
 
-    /// The likeliest way to lose data, as the text of a scenario that finds its data files in `directory`.
+    /// Like [`likeliest_loss`](Self::likeliest_loss), but the scenario looks for its data files in `directory`.
     pub fn likeliest_loss_with_files_in(&self, directory: &Path) -> Option<String> {
-        self.0.story.as_ref().map(|story| story.with_files_in(directory).to_string())
+        self.0.story.as_ref().map(|loss| loss.with_files_in(directory).to_string())
     }
 }

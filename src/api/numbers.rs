@@ -1,4 +1,4 @@
-//! Any number of stored results, by its name: in a window, of a group or region, and over time.
+//! Queries stored results for any metric by name: in a window, for a client group or region, or over time.
 
 use std::fmt::Display;
 
@@ -12,7 +12,7 @@ use crate::results::summary::Summary;
 use crate::scenario::metrics::query;
 use crate::scenario::show::name::ShownName;
 
-/// A number in one run.
+/// The value of a metric in one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct RunValue {
@@ -20,21 +20,26 @@ pub struct RunValue {
     pub setting: usize,
     /// The seed of the run.
     pub seed: u64,
-    /// In the metric's unit. It is `None` with too few samples, and infinite for a time that was never reached.
+    /// The value, in the metric's unit. It is `None` with too few samples, and infinite for a time that was never
+    /// reached.
     pub value: Option<f64>,
 }
 
 impl Results {
-    /// A number in each run that has data for it. The name is a [`Query`](super::Query), such as `ops.success in cut of region:ap`.
+    /// Returns the value of a metric in each run that has data for it. The name is a [`Query`](crate::Query), such as
+    /// `ops.success in cut of region:ap`.
     ///
     /// # Errors
-    /// The name is wrong, or the number was not stored. The message then has the command that stores it.
+    ///
+    /// - [`Error::Input`] if the name is invalid, or if the metric was not stored. In the latter case, the message
+    ///   includes the command that stores it.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn values(&self, name: impl Display) -> Result<Vec<RunValue>, Error> {
         let numbers = self.numbers()?;
         let slice = numbers.slices(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?.remove(0);
         let mut values = Vec::new();
-        for (setting, of_setting) in slice.settings.iter().enumerate() {
-            let runs = of_setting.runs.iter().filter(|run| {
+        for (setting, setting_slice) in slice.settings.iter().enumerate() {
+            let runs = setting_slice.runs.iter().filter(|run| {
                 slice.is_in_some_runs && (!slice.is_missing_in_some_runs || run.value != MetricValue::NothingToMeasure)
             });
             values.extend(runs.map(|run| RunValue { setting, seed: run.seed, value: run.value.number() }));
@@ -46,27 +51,43 @@ impl Results {
         }
     }
 
-    /// A number of the scenario's `series` in each bucket of each run.
+    /// Returns the values of one of the scenario's `series`, for each time bucket of each run.
     ///
     /// # Errors
-    /// The name is wrong, or the series was not recorded. The message then has the command that records it.
+    ///
+    /// - [`Error::Input`] if the name is invalid, or if the series was not recorded. In the latter case, the message
+    ///   includes the command that records it.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn series(&self, name: impl Display) -> Result<Vec<SeriesPoint>, Error> {
         let found = self.numbers()?.series(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?;
         Ok(found.into_values().flatten().collect())
     }
 
-    /// All stored numbers as CSV, with a row for each run, window, group or region, and metric.
+    /// Returns all stored metrics as CSV, with a row for each run, window, group or region, and metric.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn slices_csv(&self) -> Result<Vec<u8>, Error> {
         Ok(self.numbers()?.table(TidyTable::Slices)?)
     }
 
-    /// All series as CSV, with a row for each run, series and bucket.
+    /// Returns all series as CSV, with a row for each run, series and bucket.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn series_csv(&self) -> Result<Vec<u8>, Error> {
         Ok(self.numbers()?.table(TidyTable::Series)?)
     }
 
-    /// Adds numbers to the text and the report of these results, as [`Scenario::show`](super::Scenario::show) does before the runs.
-    /// No file changes.
+    /// Adds metrics to the text and the report of these results, as [`Scenario::show`](crate::Scenario::show) does
+    /// before the runs. No file changes.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if a name is invalid, or if the runs did not store it.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn show(mut self, names: impl IntoIterator<Item: Display>) -> Result<Results, Error> {
         let mut parsed = Vec::new();
         let mut tail_windows = Vec::new();
@@ -84,12 +105,12 @@ impl Results {
         if parsed.is_empty() {
             return Ok(self);
         }
-        let asked = self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))?;
+        let requested = self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))?;
         let columns = match &mut self.summary {
             Summary::Run(run) => &mut run.columns,
             Summary::Sweep(sweep) => &mut sweep.columns,
         };
-        for column in asked {
+        for column in requested {
             column.join(columns);
         }
         match self.tables.get_mut().expect("the numbers were read from them") {

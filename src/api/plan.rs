@@ -1,4 +1,4 @@
-//! The runs of a valid scenario, and where their results go.
+//! The runs of a validated scenario, and the destination of their results.
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,21 @@ use crate::results::reuse::EarlierRuns;
 use crate::results::run_dir::RunDir;
 use crate::scenario::sweep::describe;
 
-/// The runs of a scenario that was found valid: each setting with each seed.
+/// The runs of a validated scenario: each setting with each seed.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::example("smallest")?.axis("nodes", "cluster.nodes", [3, 6])?;
+/// let plan = scenario.seeds(1..=4).validate()?;
+///
+/// assert_eq!(plan.setting_count(), 2);
+/// assert_eq!(plan.seeds(), 1..=4);
+/// assert_eq!(plan.run_count(), 2 * 4);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub(super) scenario: Scenario,
@@ -30,7 +44,15 @@ pub struct Plan {
 }
 
 impl Scenario {
-    /// Checks the scenario with its overrides and the first run of each setting, without simulating anything.
+    /// Validates the scenario, its overrides and the first run of each setting, without simulating the runs.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if there are no seeds or more than a million runs, if a [`setting`](Scenario::setting) is
+    ///   selected, if a run cannot be configured, or if an option such as [`precision`](Scenario::precision) or
+    ///   [`show`](Scenario::show) is invalid for the scenario.
     pub fn validate(&self) -> Result<Plan, Error> {
         self.plan(self.sweep_campaign()?)
     }
@@ -44,65 +66,67 @@ impl Scenario {
         Ok(Plan { scenario: self.clone(), campaign: Arc::new(campaign), notices, replication })
     }
 
-    /// The scenario as JSON, with its overrides, and with the defaults of its `store` written out. It gives the same runs.
+    /// Returns the scenario as JSON, with its overrides applied and the defaults of its `store` written out. The result
+    /// gives the same runs.
     ///
     /// # Errors
-    /// The text is not JSON, or the path of an override leads nowhere.
+    ///
+    /// Returns [`Error::Scenario`] if the text is not JSON, or if the path of an override cannot be followed.
     pub fn expanded(&self) -> Result<String, Error> {
         Ok(crate::scenario::Draft::read(self.sharing_source(), &self.set)?.expanded())
     }
 }
 
 impl Plan {
-    /// The name of the experiment.
+    /// Returns the name of the experiment.
     pub fn name(&self) -> &str {
         &self.campaign.loaded.name
     }
 
-    /// Caveats about the scenario that affect how far its results can be trusted.
+    /// Returns caveats about the scenario that affect how far its results can be trusted.
     pub fn notices(&self) -> &[String] {
         &self.notices
     }
 
-    /// The number of settings.
+    /// Returns the number of settings.
     pub fn setting_count(&self) -> usize {
         self.campaign.loaded.settings.len()
     }
 
-    /// The seeds of each setting. A sweep that adds seeds adaptively may use only some of them.
+    /// Returns the seeds of each setting. A sweep that adds seeds adaptively may use only some of them.
     pub fn seeds(&self) -> RangeInclusive<u64> {
         self.campaign.seeds.0..=self.campaign.seeds.1
     }
 
-    /// The number of runs, which is an upper limit if the sweep adds seeds adaptively.
+    /// Returns the number of runs, which is an upper limit if the sweep adds seeds adaptively.
     pub fn run_count(&self) -> usize {
         self.setting_count() * self.seeds().count()
     }
 
-    /// Whether there are groups of clients, and not only a script.
+    /// Returns whether the scenario has client groups, as opposed to only a script.
     pub fn has_clients(&self) -> bool {
         !self.campaign.loaded.base.clients.is_empty()
     }
 
-    /// Whether the plan's runs store numbers beyond the default ones.
+    /// Returns whether the plan's runs store numbers beyond the default ones.
     #[cfg(feature = "cli")]
     pub(crate) fn stores_more(&self) -> bool {
         let shown = &self.campaign.loaded.shown;
         !shown.numbers.is_empty() || !shown.pooled.is_empty() || shown.records_tail
     }
 
-    /// The hash of the scenario and its overrides.
+    /// Returns the hash of the scenario and its overrides.
     pub fn hash(&self) -> String {
         format!("{:032x}", self.campaign.loaded.hash)
     }
 
-    /// All overrides as path and value, including the overrides generated for bounds and for the candidates of a
-    /// choice.
+    /// Returns all overrides as path and value, including the overrides generated for bounds and for the candidates of
+    /// a choice.
     pub fn overrides(&self) -> &[(String, String)] {
         &self.scenario.set
     }
 
-    /// The hash of each data file, by name.
+    /// Returns the hash of each data file, by name.
     pub fn data_files(&self) -> DataHashes {
         Provenance::of(&self.campaign, None).data.unwrap_or_default()
     }
@@ -117,28 +141,28 @@ impl Plan {
         Plan { scenario: self.scenario.history(history), ..self }
     }
 
-    /// The command that repeats a run.
+    /// Returns the command that repeats a run.
     pub(super) fn replay_command(&self, setting: u32, seed: u64) -> String {
         let setting = if self.setting_count() > 1 { format!(" --setting {setting}") } else { String::new() };
         self.scenario.command_with("replay", &format!("{setting} --seed {seed}"))
     }
 
-    /// The error message for a run that panicked; `None` for any other run.
+    /// Returns the error message for a run that panicked, or `None` for any other run.
     pub(super) fn bug_of(&self, run: &RunSummary) -> Option<String> {
-        let why = run.failed.as_ref()?;
+        let message = run.failed.as_ref()?;
         let values = describe(&self.campaign.loaded.settings.get(run.setting as usize)?.values);
         let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
         let file = self.scenario.argument();
         let replay = self.replay_command(run.setting, run.seed);
-        let blame = if plugin::is_policy_failure(why) { "" } else { "a bug of the program: " };
-        Some(format!("{file}{setting}, seed {}: {blame}{why}; {replay}", run.seed))
+        let blame = if plugin::is_policy_failure(message) { "" } else { "a bug of the program: " };
+        Some(format!("{file}{setting}, seed {}: {blame}{message}; {replay}", run.seed))
     }
 
     pub(super) fn report_bug(&self, run: &RunSummary) {
-        self.bug_of(run).inspect(|bug| self.scenario.host.say(bug));
+        self.bug_of(run).inspect(|message| self.scenario.host.say(message));
     }
 
-    /// The folder to which a command writes these runs.
+    /// Chooses the directory to which a command writes these runs.
     #[cfg(feature = "cli")]
     pub(crate) fn place(&self, request: &FolderRequest<'_>) -> ChosenFolder {
         request.place(&NewRuns {
@@ -148,38 +172,42 @@ impl Plan {
         })
     }
 
-    /// Whether a directory holds an interrupted sweep of exactly these runs.
+    /// Returns whether the destination holds an interrupted sweep of exactly these runs.
     #[cfg(feature = "cli")]
     pub(crate) fn finds_own_journal(&self, destination: &Destination) -> bool {
         has_journal_of(destination.path(), &Provenance::of(&self.campaign, None))
     }
 
-    /// Locks a directory for results that are written in one go.
-    pub(super) fn prepare_directory(&self, destination: &Destination, runs: &Provenance) -> Result<RunDir, Error> {
+    /// Locks a directory for results that are written in a single step.
+    pub(super) fn prepare_directory(
+        &self,
+        destination: &Destination,
+        provenance: &Provenance,
+    ) -> Result<RunDir, Error> {
         self.scenario.protect_from_results(destination.path(), &self.campaign.loaded)?;
-        let directory = RunDir::prepare_for(destination.path(), runs, destination.permission())?;
+        let directory = RunDir::prepare_for(destination.path(), provenance, destination.permission())?;
         self.report_former_contents(&directory, destination);
         Ok(directory)
     }
 
-    /// Tells the user what becomes of the other runs that were in the directory.
+    /// Tells the host whether the directory's previous results are overwritten or moved to a backup.
     pub(super) fn report_former_contents(&self, directory: &RunDir, destination: &Destination) {
         if destination.reports_losses && !directory.losses.is_empty() {
             self.scenario.host.say(&replacement_note(&directory.losses.join(" and "), directory.path()));
         }
-        if let Some((build, place)) = directory.set_aside() {
-            let (from, to) = (directory.path().display(), place.display());
+        if let Some((build, backup)) = directory.set_aside() {
+            let (from, to) = (directory.path().display(), backup.display());
             self.scenario.host.say(&format!("note: {from} held results of {build}; they are now in {to}"));
         }
     }
 
-    /// Makes an [`Error::Stored`] that names the scenario's file.
+    /// Creates an [`Error::Stored`] that names the scenario's file.
     pub(super) fn stored_error(&self, reason: String) -> Error {
         Error::Stored { file: Some(self.scenario.source.name().into()), reason }
     }
 }
 
-/// A directory for results. A path converts into a destination with the defaults.
+/// An output directory for results, with options. Any path converts into a destination with the default options.
 #[derive(Clone, Debug)]
 pub struct Destination {
     pub(super) path: PathBuf,
@@ -189,16 +217,18 @@ pub struct Destination {
     pub(crate) has_spot_checks: bool,
     /// Whether the command has no `--resume`, and resumes its interrupted sweep automatically.
     pub(crate) resumes_unasked: bool,
-    /// The words for the options that replace what this directory holds.
+    /// The command-line options that error messages recommend for overwriting this directory.
     pub(crate) force_advice: String,
-    /// Whether the host is told what is overwritten.
+    /// Whether the host is notified of overwritten results.
     pub(crate) reports_losses: bool,
 }
 
-/// How to treat an output directory that is not empty. Complete results of the same runs are always replaced. Results
-/// of the same scenario by another build move to `earlier/` beside the directory. A sweep with more seeds reuses the
-/// runs of a finished sweep, except with `Overwrite`. Only sweeps and shards can be resumed; elsewhere the resuming
-/// variants act like `Refuse`.
+/// How to treat an output directory that is not empty.
+///
+/// Complete results of the same runs are always replaced. Results of the same scenario from another build are moved to
+/// `earlier/` beside the directory. A sweep with more seeds reuses the runs of a finished sweep, except with
+/// `Overwrite`. Only sweeps and shards can be resumed; elsewhere the resuming variants act like `Refuse`.
+#[doc(alias = "OverwritePolicy")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Existing {
@@ -214,7 +244,7 @@ pub enum Existing {
 }
 
 impl Destination {
-    /// A destination with the default options. The directory is created if it is missing.
+    /// Creates a destination with the default options. A missing directory is created when results are written.
     pub fn new(path: impl Into<PathBuf>) -> Destination {
         Destination {
             path: path.into(),
@@ -232,12 +262,12 @@ impl Destination {
         Destination { existing, ..self }
     }
 
-    /// Lets a sweep also write `long.csv`, with a row for each run, window and metric.
+    /// Sets whether a sweep also writes `long.csv`, with a row for each run, window and metric.
     pub fn long_table(self, long_table: bool) -> Destination {
         Destination { long_table, ..self }
     }
 
-    /// The path of the output directory.
+    /// Returns the path of the output directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -265,7 +295,7 @@ impl<P: AsRef<Path>> From<P> for Destination {
 /// Checks that a file can be written, and that an existing file is overwritten only with `overwrite`.
 pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let why = if path.is_dir() {
+    let reason = if path.is_dir() {
         "is a directory"
     } else if path.exists() && !overwrite && !is_provisional(path) {
         "already exists; --force overwrites it"
@@ -274,5 +304,5 @@ pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError>
     } else {
         return Ok(());
     };
-    Err(OutputError { path: path.to_path_buf(), reason: why.into() })
+    Err(OutputError { path: path.to_path_buf(), reason: reason.into() })
 }

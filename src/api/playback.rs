@@ -1,4 +1,4 @@
-//! An HTML page that animates a run, or the runs of a few settings side by side.
+//! Builds an HTML page that animates a run, or the runs of a few settings side by side.
 
 use core::time::Duration;
 
@@ -12,16 +12,16 @@ use crate::results::summary::Summary;
 use crate::scenario::input_error::InputError;
 use crate::view::playback::{self, Opening, Runs, SeedRuns, Visibility, recorded, simulate_seed, together};
 
-/// The largest number of settings on a page, if the user selected none.
+/// The maximum number of settings on an ordinary page.
 const SETTINGS: usize = 12;
-/// The largest number of settings on a page whose script measures when a write becomes visible.
+/// The maximum number of settings on a page whose script measures when a write becomes visible.
 const VISIBILITY_SETTINGS_MAX: usize = 256;
 /// The number of seeds animated on a page whose script measures when a write becomes visible.
 const SEEDS: u64 = 20;
 /// The number of seeds simulated for each setting to count stale reads.
 const COUNTED_SEEDS: u64 = 2_000;
 
-/// The time range and the initial key of a playback.
+/// Options for [`Scenario::playback`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct PlaybackOptions {
@@ -33,7 +33,23 @@ pub struct PlaybackOptions {
     pub key: Option<String>,
 }
 
-/// A self-contained page that animates runs.
+/// A self-contained HTML page that animates runs.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{PlaybackOptions, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "name": "demo", "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "20/s" }]
+/// }"#)?;
+/// let playback = scenario.seed(7).playback(&PlaybackOptions::default())?;
+///
+/// assert_eq!(playback.file_name, "demo-7.html");
+/// assert!(playback.html.starts_with("<!doctype html>"));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
+#[doc(alias = "Animation")]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Playback {
@@ -44,7 +60,15 @@ pub struct Playback {
 }
 
 impl Scenario {
-    /// Animates the run of the first seed, in the chosen settings or in up to twelve.
+    /// Animates the run of the first seed in each selected setting, or in all settings if none is selected.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::SeveralSettings`] if there are more than 12 settings to show, or more than 256 for a script that
+    ///   measures when a write becomes visible.
+    /// - [`Error::Input`] if the selection or the options are invalid, or if the runs do not fit on a page.
     pub fn playback(&self, options: &PlaybackOptions) -> Result<Playback, Error> {
         let (from, to) = time_range(options.from, options.to)?;
         let selection = self.select(VISIBILITY_SETTINGS_MAX)?;
@@ -53,37 +77,37 @@ impl Scenario {
         let seed = selection.seed;
         let loaded = &campaign.loaded;
         let host = &*self.host;
-        let is_asked = Visibility::from_config(&selection.config).is_some();
-        if !is_asked && settings.len() > SETTINGS {
+        let measures_visibility = Visibility::from_config(&selection.config).is_some();
+        if !measures_visibility && settings.len() > SETTINGS {
             return Err(self.ambiguous(&loaded.settings, settings));
         }
-        let stretch = from.or(to).map(|_| (from.unwrap_or(SimTime::ZERO), to.unwrap_or(SimTime::MAX)));
-        let opening = Opening { stretch, key: options.key.as_deref() };
+        let time_span = from.or(to).map(|_| (from.unwrap_or(SimTime::ZERO), to.unwrap_or(SimTime::MAX)));
+        let opening = Opening { stretch: time_span, key: options.key.as_deref() };
         let last = match self.seeds.unwrap_or(loaded.base.sweep.seeds) {
-            seeds if is_asked && !self.chaos => seeds.bounds(loaded.base.seed.0).1,
+            seeds if measures_visibility && !self.chaos => seeds.bounds(loaded.base.seed.0).1,
             _ => seed,
         };
         let seeds: Vec<u64> = (seed..=last.min(seed.saturating_add(SEEDS - 1))).collect();
-        let counted = if is_asked { &settings[..] } else { &[] };
-        if is_asked {
+        let counted = if measures_visibility { &settings[..] } else { &[] };
+        if measures_visibility {
             let runs = COUNTED_SEEDS * counted.len() as u64;
             host.say(&format!("{}: simulating {runs} runs to count their stale reads", self.source.name()));
         }
         let runs = host.map(&seeds, |seed| simulate_seed(campaign, settings, *seed, &opening)).into_iter();
         let runs: Vec<SeedRuns> = runs.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
-        let counts = host.map(counted, |at| visibility(campaign, *at)).into_iter();
+        let counts = host.map(counted, |index| visibility(campaign, *index)).into_iter();
         let counts: Vec<Json> = counts.collect::<Result<_, _>>().map_err(|error| self.error(error.into()))?;
         // The page opens with the setting whose cluster equals that of the file without its sweep.
-        let usual =
-            settings.iter().position(|at| loaded.settings[*at].spec.cluster == loaded.base.cluster).unwrap_or(0);
+        let default_index =
+            settings.iter().position(|index| loaded.settings[*index].spec.cluster == loaded.base.cluster).unwrap_or(0);
         let page = Runs {
             name: &loaded.name,
             about: loaded.shown_about(),
             seeds: &seeds,
-            settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
+            settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
             opens: match runs.first() {
-                Some(first) if !is_asked => first.opens(usual),
-                _ => usual,
+                Some(first) if !measures_visibility => first.opens(default_index),
+                _ => default_index,
             },
             runs: runs.into_iter().map(|runs| runs.data).collect(),
             visibility: counts,
@@ -95,25 +119,41 @@ impl Scenario {
 
     /// Builds a page more quickly, from the first seed in the first `settings` settings. Falls back to the first
     /// setting alone if the runs do not fit on one page.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if a setting is selected, if the seeds are invalid, or if even one run does not fit on a
+    ///   page.
     pub fn playback_of_first(&self, settings: usize) -> Result<String, Error> {
         Ok(self.playback_from(0, settings)?.0)
     }
 
-    /// As [`playback_of_first`](Scenario::playback_of_first), from the setting with the number `first` on. Also returns how
-    /// many settings the page has.
+    /// Like [`playback_of_first`](Scenario::playback_of_first), but starts at setting number `first`. Also returns the
+    /// number of settings on the page.
+    ///
+    /// # Errors
+    ///
+    /// See [`playback_of_first`](Scenario::playback_of_first).
     #[doc(hidden)]
-    pub fn playback_from(&self, first: usize, most: usize) -> Result<(String, usize), Error> {
+    pub fn playback_from(&self, first: usize, max_settings: usize) -> Result<(String, usize), Error> {
         let campaign = self.campaign()?;
-        let settings: Vec<_> =
-            (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len()).take(most.max(1)).collect();
+        let settings: Vec<_> = (first.min(campaign.loaded.settings.len() - 1)..campaign.loaded.settings.len())
+            .take(max_settings.max(1))
+            .collect();
         let page = |settings: &[usize]| Ok((playback::page(&campaign, settings, campaign.seeds.0)?, settings.len()));
         let page =
             page(&settings).or_else(|reason| if settings.len() == 1 { Err(reason) } else { page(&settings[..1]) });
         page.map_err(|reason| self.error(reason))
     }
 
-    /// Records the first seed in the first setting, as the JSON that the scripts of a playback page read. The format is
-    /// private to those scripts.
+    /// Records the first seed in the selected setting, as the JSON that the scripts of a playback page read. The format
+    /// is private to those scripts.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`Scenario::trace`], or [`Error::Input`] if the run cannot be recorded.
     #[doc(hidden)]
     pub fn playback_data(&self) -> Result<String, Error> {
         let selection = self.select(1)?;
@@ -121,7 +161,12 @@ impl Scenario {
         Ok(run.map_err(|error| self.error(error.into()))?.data.to_string())
     }
 
-    /// Records rings, membership views and Merkle trees of a small run, as JSON that is private to the live cluster.
+    /// Records the rings, membership views and Merkle trees of a small run, as JSON that is private to the playground's
+    /// live cluster.
+    ///
+    /// # Errors
+    ///
+    /// See [`Scenario::trace`].
     #[doc(hidden)]
     pub fn mechanism_data(&self) -> Result<String, Error> {
         Ok(playback::record_mechanisms(&self.select(1)?.config).to_string())
@@ -129,16 +174,24 @@ impl Scenario {
 }
 
 impl Results {
-    /// Simulates the single run of a directory again, and animates it. `max_memory` limits the run's estimated memory,
-    /// in bytes.
+    /// Simulates a saved single run again, and returns an HTML page that animates it. `max_memory` limits the run's
+    /// estimated memory, in bytes.
     ///
     /// # Errors
-    /// Among other cases, if the scenario needs data files that are not there, or this build gives a different run.
+    ///
+    /// - Any error of [`Results::scenario`], such as a missing data file.
+    /// - [`Error::Input`] if the results are a sweep or are in memory, if the run does not fit on a page, or if this
+    ///   build gives a different run.
+    /// - [`Error::Memory`] if the run would exceed `max_memory`.
     pub fn playback(&self, max_memory: u64) -> Result<String, Error> {
         self.playback_with(max_memory, &Policies::default())
     }
 
-    /// Animates a stored run whose scenario refers to `policies`, like [`playback`](Results::playback).
+    /// Like [`playback`](Results::playback), for a scenario that refers to `policies`.
+    ///
+    /// # Errors
+    ///
+    /// See [`playback`](Results::playback).
     pub fn playback_with(&self, max_memory: u64, policies: &Policies) -> Result<String, Error> {
         let (Some(path), Summary::Run(summary)) = (self.path(), &self.summary) else {
             return Err(Error::input("only the saved results of a single run can be played back"));
@@ -149,8 +202,8 @@ impl Results {
         let run =
             recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
-            let why = "the scenario stored with these results gives a different run: they come from another build or other policies";
-            return Err(Error::about(&path.to_string_lossy())(why));
+            let reason = "the scenario stored with these results gives a different run: they come from another build or other policies";
+            return Err(Error::about(&path.to_string_lossy())(reason));
         }
         let page = Runs {
             name: self.name(),
@@ -169,11 +222,11 @@ impl Results {
 fn visibility(campaign: &Campaign, setting: usize) -> Result<Json, InputError> {
     let first = campaign.seeds.0;
     let config = |seed: u64| campaign.config(setting, seed).map(|(config, _)| config).map_err(InputError::new);
-    let of_first = config(first)?;
-    let asked = Visibility::from_config(&of_first).ok_or_else(|| {
+    let first_config = config(first)?;
+    let probe = Visibility::from_config(&first_config).ok_or_else(|| {
         InputError::new("only some of these settings measure when a write becomes visible")
             .hint("select them with --where or --setting")
     })?;
-    let counts = asked.count(first..first.saturating_add(COUNTED_SEEDS), config)?;
-    Ok(asked.data(&of_first, COUNTED_SEEDS, &counts))
+    let counts = probe.count(first..first.saturating_add(COUNTED_SEEDS), config)?;
+    Ok(probe.data(&first_config, COUNTED_SEEDS, &counts))
 }

@@ -1,4 +1,4 @@
-//! The WARS model for the network of a scenario, compared with simulated runs.
+//! Predicts latency and staleness with the WARS model of a scenario's network, and compares them with simulated runs.
 
 use core::time::Duration;
 use std::cell::Cell;
@@ -23,7 +23,7 @@ pub enum Comparison {
     Ladder,
 }
 
-/// Options of [`Scenario::predict_with`].
+/// Options for [`Scenario::predict_with`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct PredictOptions {
@@ -41,7 +41,7 @@ pub struct PredictOptions {
 }
 
 impl PredictOptions {
-    /// The limit of `trials`.
+    /// The maximum value of `trials`.
     pub const MAX_TRIALS: u64 = TRIALS_MAX;
 }
 
@@ -53,6 +53,27 @@ impl Default for PredictOptions {
 }
 
 /// Latency and staleness as the WARS model predicts them, beside the values of simulated runs.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Comparison, PredictOptions, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "clients": [{ "rate": "100/s" }],
+///   "cluster": { "nodes": 3, "replication": { "n": 3, "r": 2, "w": 2 } },
+///   "network": { "within_region": { "exponential": { "mean": "2ms" } } }
+/// }"#)?;
+/// let mut options = PredictOptions::default();
+/// options.trials = 10_000;
+/// options.comparison = Comparison::Nothing;
+/// let prediction = scenario.predict_with(&options)?;
+///
+/// // With R + W > N, every read sees the latest acknowledged write.
+/// let setting = prediction.settings().next().expect("there is one setting");
+/// assert_eq!(setting.predicted("fresh_at(1ms)"), Some(1.0));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the tables need the scenario"))]
 pub struct Prediction {
     campaign: Campaign,
@@ -60,7 +81,7 @@ pub struct Prediction {
     rows: Vec<Row>,
 }
 
-/// The prediction for a setting, or for one of its groups of clients if they differ in N, R or W.
+/// The prediction for a setting, or for one of its client groups if they differ in N, R or W.
 #[derive(Clone, Copy)]
 pub struct PredictedSetting<'a> {
     row: &'a Row,
@@ -68,20 +89,35 @@ pub struct PredictedSetting<'a> {
 }
 
 impl Scenario {
-    /// Predicts latency and staleness by the WARS model (Bailis et al. 2012), and simulates the scenario to compare.
+    /// Predicts latency and staleness with the WARS model (Bailis et al. 2012), and simulates the scenario for
+    /// comparison. See [`Prediction`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::Input`] if the seeds are invalid, if a setting is selected, or if a setting cannot be configured or
+    ///   modelled.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics.
     pub fn predict(&self) -> Result<Prediction, Error> {
         self.predict_with(&PredictOptions::default())
     }
 
-    /// Predicts latency and staleness, like [`predict`](Scenario::predict), with options.
+    /// Like [`predict`](Scenario::predict), with options.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`predict`](Scenario::predict), or [`Error::Input`] if `trials` is zero or above
+    /// [`PredictOptions::MAX_TRIALS`].
     pub fn predict_with(&self, options: &PredictOptions) -> Result<Prediction, Error> {
-        let PredictOptions { trials, seed, all_quorums: all, .. } = *options;
+        let PredictOptions { trials, seed, all_quorums, .. } = *options;
         if !(1..=TRIALS_MAX).contains(&trials) {
             return Err(Error::input(format!("trials: {trials} is not between 1 and {TRIALS_MAX}")));
         }
         let after: Vec<Span> = options.after.iter().map(|after| Span(instant(*after).0)).collect();
-        let resolved = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all };
-        let simulate = match options.comparison {
+        let resolved = PredictionOptions { trials: trials as usize, seed, metrics: metrics(&after), all: all_quorums };
+        let comparison = match options.comparison {
             Comparison::Nothing => predict::Comparison::Nothing,
             Comparison::Scenario => predict::Comparison::Scenario,
             Comparison::Ladder => predict::Comparison::Ladder,
@@ -89,9 +125,9 @@ impl Scenario {
         let campaign = self.campaign()?;
         let host = &*self.host;
 
-        // The callback can only fail with a text, so the typed error of an aborted run is kept here.
+        // The callback can only fail with a string, so the typed error of an aborted run is kept here.
         let aborted = Cell::new(None);
-        let rows = predict_settings(self.sharing_source(), &campaign, &resolved, simulate, &|configs, checks| {
+        let rows = predict_settings(self.sharing_source(), &campaign, &resolved, comparison, &|configs, checks| {
             let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, checks, false, None));
             runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {
                 aborted.set(Some(Error::from(abort)));
@@ -104,7 +140,7 @@ impl Scenario {
 }
 
 impl Prediction {
-    /// The prediction for each setting.
+    /// Returns the prediction for each setting.
     pub fn settings(&self) -> impl Iterator<Item = PredictedSetting<'_>> {
         self.rows.iter().map(|row| PredictedSetting { row, metrics: &self.options.metrics })
     }
@@ -112,13 +148,13 @@ impl Prediction {
 
 #[cfg(feature = "cli")]
 impl Prediction {
-    /// The prediction as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the prediction as the command line prints it, `width` columns wide, with ANSI styles.
     pub fn text(&self, width: usize) -> String {
         let loaded = &self.campaign.loaded;
         crate::view::predict::text(&super::replay::title(loaded, &loaded.notices, width), &self.rows, &self.options)
     }
 
-    /// The whole prediction as one JSON object.
+    /// Returns the whole prediction as one JSON object.
     pub fn json(&self) -> String {
         let loaded = &self.campaign.loaded;
         crate::results::files::pretty(&crate::view::predict::json(
@@ -129,34 +165,35 @@ impl Prediction {
         ))
     }
 
-    /// The prediction as CSV, with one number in each row.
+    /// Returns the prediction as CSV, with one number in each row.
     pub fn csv(&self) -> Vec<u8> {
         crate::view::predict::csv(&crate::results::tables::axes(&self.campaign.loaded), &self.rows, &self.options)
     }
 }
 
 impl PredictedSetting<'_> {
-    /// The name of each sweep axis, with its value in this setting.
+    /// Returns the name of each sweep axis, with its value in this setting.
     pub fn values(&self) -> &[(String, String)] {
         &self.row.values
     }
 
-    /// The group of clients that reads, if groups differ.
+    /// Returns the client group that reads, if the groups differ.
     pub fn client(&self) -> Option<&str> {
         self.row.client.as_deref()
     }
 
-    /// The model's prediction of a metric, such as `get.latency.p999`.
+    /// Returns the model's prediction of a metric, such as `get.latency.p999`.
     pub fn predicted(&self, metric: &str) -> Option<f64> {
         self.value(self.row.predicted.as_ref()?, metric)
     }
 
-    /// The mean of a metric over the simulated seeds. A time until visible is of their reads together, if one has too few.
+    /// Returns the mean of a metric over the simulated seeds. A time until writes are visible is computed from the
+    /// pooled reads of all seeds if one seed has too few.
     pub fn simulated(&self, metric: &str) -> Option<f64> {
         self.value(self.row.simulated.as_ref()?, metric)
     }
 
-    /// Notices about where the scenario departs from the model.
+    /// Returns notices about where the scenario departs from the model.
     pub fn notes(&self) -> &[String] {
         &self.row.notes
     }

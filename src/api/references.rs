@@ -1,4 +1,4 @@
-//! Places the curves of a user's table in a figure: in the units of its axes, and in the panels that they belong to.
+//! Adds reference curves from a user's table to a figure, converting their units and assigning them to panels.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,12 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::same_label;
 use crate::view::figures::{add_predictions, unit_size_on_axis, value_on};
 
-/// Draws a reference, and returns notices. Returns `None` if this kind of figure cannot have this kind of reference.
+/// Draws a reference, and returns notices. Returns `None` if this kind of figure does not support this kind of
+/// reference.
 ///
 /// # Errors
-/// The reference's units do not match the axes, or its rows belong to no panel.
+///
+/// Fails if the reference's units do not match the axes, or if its rows belong to no panel.
 pub(super) fn add(
     drawing: &mut Drawing,
     settings: &[SettingOfSweep],
@@ -25,9 +27,9 @@ pub(super) fn add(
         Reference::Curves(table) => {
             drawing.reference_panels().map(|area| add_curves(drawing, &area, settings, table)).transpose()
         }
-        Reference::Predictions(all) => {
+        Reference::Predictions(all_predictions) => {
             let predicted = |number: usize| {
-                let predictions = all.iter().filter(|prediction| {
+                let predictions = all_predictions.iter().filter(|prediction| {
                     settings.get(number).is_some_and(|setting| matches_setting(prediction, setting))
                 });
                 predictions.map(|prediction| (prediction.after_ms, prediction.stale)).collect()
@@ -66,7 +68,7 @@ fn add_curves(
             drawing.add_reference_to_panel(panel, name, &curve);
         }
     }
-    let names = axes.iter().map(|at| table.others[*at].as_str()).collect::<Vec<_>>().join(", ");
+    let names = axes.iter().map(|column| table.others[*column].as_str()).collect::<Vec<_>>().join(", ");
     if drawn_lines.is_empty() {
         let error =
             InputError::new("no panel shows a setting with the values of any row").on_line(table.points[0].line);
@@ -74,9 +76,9 @@ fn add_curves(
     }
 
     let mut notices = Vec::new();
-    let left_out = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
-    if left_out > 0 {
-        notices.push(format!("no panel has the {names} of {}", pluralize(left_out, "point")));
+    let omitted = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
+    if omitted > 0 {
+        notices.push(format!("no panel has the {names} of {}", pluralize(omitted, "point")));
     }
     if axes.is_empty() && area.panels.len() > 1 && !settings.is_empty() {
         notices.push("it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into());
@@ -87,7 +89,8 @@ fn add_curves(
     Ok(notices)
 }
 
-/// The other columns that are named like an axis of the sweep. One for the horizontal axis only repeats x.
+/// Returns the extra columns that are named after a sweep axis. A column for the horizontal axis is skipped, since it
+/// only repeats x.
 fn columns_of_axes(table: &Curves, area: &ReferencePanels, settings: &[SettingOfSweep]) -> Vec<usize> {
     let Some(setting) = settings.first() else { return Vec::new() };
     let horizontal = area.x.label.split(" (").next();
@@ -95,7 +98,7 @@ fn columns_of_axes(table: &Curves, area: &ReferencePanels, settings: &[SettingOf
     (0..table.others.len()).filter(|column| is_axis(&table.others[*column])).collect()
 }
 
-/// An empty cell stands for all values.
+/// Returns whether a point belongs to a setting. An empty cell matches all values.
 fn is_of_setting(point: &ReferencePoint, setting: &SettingOfSweep, table: &Curves, axes: &[usize]) -> bool {
     axes.iter().all(|&column| match (&point.others[column], value_on(setting, &table.others[column])) {
         (Some(cell), Some(label)) => is_same([cell.clone(), label]),
@@ -113,14 +116,14 @@ fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
     Ok(round_significant(amount.value / size, 12))
 }
 
-/// Whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.
+/// Returns whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.
 fn is_same(labels: [String; 2]) -> bool {
     let [label, other] = &labels;
     label.eq_ignore_ascii_case(other) || same_label(label, other)
 }
 
-/// Joins the points that have the same name and the same values on the `axes`. A series that returns to its first x
-/// begins another curve.
+/// Joins points with the same series name and the same values on `axes` into curves. A series that returns to its first
+/// x starts a new curve.
 fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, f64)>)> {
     // A sweep axis that changes at every point runs along the curve, as R does in the trade-off, and does not separate
     // curves.
@@ -131,21 +134,21 @@ fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, 
     let dividing: Vec<usize> = axes.iter().copied().filter(divides).collect();
     let mut curves = Vec::<(&str, Vec<(f64, f64)>)>::new();
     let mut latest = BTreeMap::new();
-    for &(point, at) in points {
+    for &(point, position) in points {
         let key = (&point.series, dividing.iter().map(|axis| &point.others[*axis]).collect::<Vec<_>>());
         let number = latest.entry(key).or_insert(curves.len());
-        match curves.get_mut(*number).filter(|(_, curve)| curve[0].0 != at.0 || curve.len() == 1) {
-            Some((_, curve)) => curve.push(at),
+        match curves.get_mut(*number).filter(|(_, curve)| curve[0].0 != position.0 || curve.len() == 1) {
+            Some((_, curve)) => curve.push(position),
             None => {
                 *number = curves.len();
-                curves.push((&point.series, vec![at]));
+                curves.push((&point.series, vec![position]));
             }
         }
     }
     curves
 }
 
-/// Whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
+/// Returns whether a prediction has the N, R and W of a setting, and its value on each axis that both have.
 fn matches_setting(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
     let cell = |column: &str| prediction.cells.iter().find(|(name, _)| name == column).map(|(_, cell)| cell);
     let has_value = |(axis, value): &(String, String)| {

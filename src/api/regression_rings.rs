@@ -1,4 +1,4 @@
-//! Keeps a regression test from passing only because its base has another ring.
+//! Prevents a regression test from passing only because the ring of its base scenario has changed.
 
 use serde_json::{Value as Json, json};
 
@@ -9,21 +9,21 @@ use crate::scenario::files::Files;
 use crate::scenario::regression;
 use crate::scenario::spec::{Action, Nodes, Spec};
 
-/// Seeds with other tokens and delays, which are tried for each cluster size.
+/// The seeds that are tried for each cluster size. They give other tokens and delays.
 const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_011;
 
-/// The seeds of a test that fails only in some runs.
+/// The number of seeds for a test that fails only in some runs.
 const SEEDS_OF_A_RACE: u64 = 100;
 
-/// The lowest failure rate at which these seeds reliably include a failing one.
+/// The lowest failure rate at which that many seeds reliably include a failing one.
 const FAILURE_RATE_MIN: f64 = 0.125;
 
-/// The most keys that are tried as the key of the roles.
+/// The maximum number of keys that are tried as the key that defines the roles.
 const KEYS_MAX: usize = 4;
 
 impl Scenario {
-    /// Gives a failing test roles, so that it fails on any ring. Where that does not work, the test records its ring
-    /// instead, and is inconclusive on others.
+    /// Adds node roles to a failing test, so that it fails on any ring. If that does not work, the test records its
+    /// ring instead, and is inconclusive on other rings.
     pub(super) fn guard_against_ring_changes(&self, mut test: Json) -> Option<Json> {
         let (loaded, _) = self.neighbour(&test.to_string()).loaded().ok()?;
         let spec = &loaded.settings.first()?.spec;
@@ -38,7 +38,7 @@ impl Scenario {
             if failure_rate < FAILURE_RATE_MIN {
                 continue;
             }
-            // Each node draws its own service times, so with other nodes in its roles a race may need another seed.
+            // Each node samples its own service times, so with other nodes in the roles a race may need another seed.
             if failure_rate < 1.0 {
                 candidate["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE });
             }
@@ -49,7 +49,8 @@ impl Scenario {
         Some(test)
     }
 
-    /// Runs a test with other seeds and more nodes. Returns 0 if it never fails at one of the cluster sizes.
+    /// Returns a test's failure rate with other seeds and more nodes, or 0 if it never fails at one of the cluster
+    /// sizes.
     fn failure_rate_on_other_rings(&self, test: &Json, spec: &Spec) -> f64 {
         let mut variants = vec![test.clone()];
         if let Nodes::Count(count) = spec.cluster.nodes {
@@ -62,27 +63,28 @@ impl Scenario {
 
         let mut statuses = Vec::new();
         for mut variant in variants {
-            let mut of_size = Vec::new();
+            let mut size_statuses = Vec::new();
             for seed in OTHER_SEEDS {
                 variant["seed"] = seed.into();
                 // A ring with explicit tokens is invalid at other sizes.
                 if let Ok(run) = self.neighbour(&variant.to_string()).run() {
-                    of_size.push(run.status());
+                    size_statuses.push(run.status());
                 }
             }
-            if !of_size.is_empty() && !of_size.contains(&Status::Violated) {
+            if !size_statuses.is_empty() && !size_statuses.contains(&Status::Violated) {
                 return 0.0;
             }
-            statuses.extend(of_size);
+            statuses.extend(size_statuses);
         }
         let failures = statuses.iter().filter(|status| **status == Status::Violated).count();
         failures as f64 / statuses.len().max(1) as f64
     }
 }
 
-/// The keys of a script apart from its control steps, the last used first. Empty if roles cannot describe the test.
+/// Returns the keys that a script uses outside its control steps, last used first. The list is empty if roles cannot
+/// describe the test.
 fn keys_for_roles(spec: &Spec) -> Vec<&String> {
-    // Roles do not tell whether a node that joins takes the key.
+    // Roles cannot express whether a joining node takes over the key.
     let has_join = spec.script.iter().any(|step| matches!(step.action, Action::Join(_)));
     if has_join || !spec.clients.is_empty() {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Repeats one run of a scenario or its sweep.
+//! Repeats one run of a scenario or sweep, and compares it with the stored run if there is one.
 
 use super::host::Abort;
 use super::selection::Selection;
@@ -17,7 +17,22 @@ use crate::results::compare::drift::{Drift, main_metrics};
 #[cfg(feature = "cli")]
 use crate::{results::summary::of_run::of_campaign, scenario::Loaded, view::terminal};
 
-/// A run that was repeated.
+/// A repeated run.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let sweep = scenario.clone().seeds(1..=3).sweep()?;
+///
+/// let replay = scenario.seed(2).replay()?;
+/// assert_eq!(format!("{:032x}", replay.digest()), sweep.digests()[1]);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Replay {
     selection: Selection,
     run: RunResult,
@@ -26,10 +41,18 @@ pub struct Replay {
 }
 
 impl Scenario {
-    /// Repeats the run of the first seed in the chosen [`setting`](Scenario::setting).
+    /// Repeats the run of the first seed in the selected [`setting`](Scenario::setting). See [`Replay`] for an example.
     ///
     /// # Errors
-    /// Among other cases, if a policy is not deterministic. To detect that, a run with a policy is simulated twice.
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::SeveralSettings`] if the scenario has several settings and the selection does not narrow them to one.
+    /// - [`Error::Input`] if the selected setting or seed is invalid, or if the scenario was restored from results that
+    ///   lack this run.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics, or if a policy is not deterministic. To detect that, a run
+    ///   with a policy is simulated twice.
     pub fn replay(&self) -> Result<Replay, Error> {
         let selection = self.select(1)?;
         let campaign = &selection.campaign;
@@ -38,10 +61,10 @@ impl Scenario {
         let mut run = self.host.simulate(&selection.config, setting, &campaign.checks, true, None)?;
         let policies = selection.setting().spec.policy_names();
         if !policies.is_empty() {
-            let again = self.host.simulate(&selection.config, setting, &Default::default(), false, None)?;
-            if again.end.digest != run.end.digest {
-                let what = "is not deterministic: two runs of this seed differ";
-                return Err(Error::Bug(plugin::failure_message(&Vec::from_iter(policies).join("` or `"), what)));
+            let second_run = self.host.simulate(&selection.config, setting, &Default::default(), false, None)?;
+            if second_run.end.digest != run.end.digest {
+                let message = "is not deterministic: two runs of this seed differ";
+                return Err(Error::Bug(plugin::failure_message(&Vec::from_iter(policies).join("` or `"), message)));
             }
         }
         campaign.add_caveat_to_steps(run.seed, &mut run.end);
@@ -50,8 +73,8 @@ impl Scenario {
         Ok(Replay { selection, run, judgements, stored_digest })
     }
 
-    /// The digest of the run of [`Scenario::replay`] by the hash of large contexts that it does not use. A bare digest
-    /// does not say which version made it.
+    /// Returns the digest of the replayed run, computed with the other method of hashing large contexts. A bare digest
+    /// does not say which version produced it.
     #[cfg(feature = "cli")]
     pub(crate) fn digest_by_other_hash(&self) -> Result<u128, Error> {
         let mut selection = self.select(1)?;
@@ -61,7 +84,8 @@ impl Scenario {
         Ok(self.host.simulate(&selection.config, setting, &Default::default(), false, None)?.end.digest)
     }
 
-    /// The digest of the stored run. Fails if the scenario was restored from results that do not contain this run.
+    /// Returns the digest of the stored run. Fails if the scenario was restored from results that do not contain this
+    /// run.
     pub(crate) fn stored_digest(&self, setting: u32, seed: u64) -> Result<Option<u128>, Error> {
         let Some(stored) = &self.stored else { return Ok(None) };
         stored.digests.get(&(setting, seed)).copied().ok_or_else(|| {
@@ -77,63 +101,63 @@ impl From<Abort> for Error {
     fn from(abort: Abort) -> Error {
         match abort {
             Abort::Stopped => Error::interrupted(),
-            Abort::Panic(why) => Error::from_panic(&why),
+            Abort::Panic(message) => Error::from_panic(&message),
         }
     }
 }
 
 impl Replay {
-    /// The hash of the run's events: equal digests mean equal events.
+    /// Returns the hash of the run's events. Equal digests mean equal events.
     pub fn digest(&self) -> u128 {
         self.run.end.digest
     }
 
-    /// The digest of the stored run, if the scenario is that of [`Results::scenario`](crate::Results::scenario).
+    /// Returns the digest of the stored run, if the scenario came from [`Results::scenario`](crate::Results::scenario).
     pub fn stored_digest(&self) -> Option<u128> {
         self.stored_digest
     }
 
-    /// Why the run may differ from the stored one, such as another build or changed policies.
+    /// Returns the reasons why the run may differ from the stored one, such as another build or changed policies.
     pub fn caveats(&self) -> &[String] {
         self.selection.scenario.stored.as_ref().map_or(&[], |stored| &stored.caveats)
     }
 
-    /// The verdict on this run alone.
+    /// Returns the verdict on this run alone.
     pub fn status(&self) -> Status {
         Status::of(&self.judgements, self.run.has_broken_step())
     }
 
-    /// The summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         self.screen(false, None, width)
     }
 
-    /// The summary with all tables and faults, as `--details` prints it.
+    /// Returns the summary with all tables and faults, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
         self.screen(true, None, width)
     }
 
-    /// The summary, below the verdict on the stored digest and on an `expected` one.
+    /// Renders the summary, preceded by a comparison with the stored digest and with the `expected` one.
     #[cfg(feature = "cli")]
     pub(crate) fn screen(&self, has_details: bool, expected: Option<u128>, width: usize) -> String {
         let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Answer };
         let Selection { campaign, notices, config, .. } = &self.selection;
-        // The combinations that a sweep skipped are of no concern to this run.
-        let of_run = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
-        let notices: Vec<_> = of_run.map(|notice| notice.text).collect();
+        // Combinations that a sweep skipped are irrelevant to this run.
+        let relevant = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
+        let notices: Vec<_> = relevant.map(|notice| notice.text).collect();
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
 
         let mut caveats = self.caveats().to_vec();
         if let Some(stored) = &self.selection.scenario.stored
             && self.stored_digest.is_some_and(|digest| digest != self.digest())
-            && let Some(numbers) = stored.numbers.get(&(self.selection.setting().number, self.selection.seed))
+            && let Some(stored_values) = stored.numbers.get(&(self.selection.setting().number, self.selection.seed))
         {
             let mut drift = Drift::default();
-            for (metric, stored_value) in main_metrics().iter().zip(numbers) {
-                let now = run.metrics.get(&metric.column()).and_then(|value| value.number());
-                drift.add("", metric, *stored_value, now);
+            for (metric, stored_value) in main_metrics().iter().zip(stored_values) {
+                let current_value = run.metrics.get(&metric.column()).and_then(|value| value.number());
+                drift.add("", metric, *stored_value, current_value);
             }
             caveats.insert(0, drift.sentence());
             caveats.extend(stored.remedy.clone());

@@ -1,4 +1,4 @@
-//! Repeats all runs of stored results, and compares their digests and their numbers.
+//! Repeats all runs of stored results, and compares their digests and files with the stored ones.
 
 use super::{Error, Job, Results, Scenario};
 use crate::measure::Metric;
@@ -14,7 +14,7 @@ use crate::scenario::text::escape_control_chars;
 use crate::view::terminal::Reproduction;
 
 impl Results {
-    /// `scenario` is that of [`Results::scenario`].
+    /// Repeats all stored runs and compares the outcome. `scenario` must come from [`Results::scenario`].
     pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
         let mut caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
         let remedy = scenario.stored.as_ref().and_then(|stored| stored.remedy.clone());
@@ -25,51 +25,60 @@ impl Results {
             }),
         );
         let stored_digests = self.digests_by_run()?;
-        let again = self.simulated_again(self.with_options(scenario)?)?;
-        let digests = again.digests_by_run()?;
-        let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
+        let repeated = self.simulated_again(self.with_options(scenario)?)?;
+        let digests = repeated.digests_by_run()?;
+        let differing_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
         let had_other_bounds = self.manifest.recorded.iter().any(|name| name == RECORDED_EARLIER);
         let mut differences = Differences::new(is_same_build && !had_other_bounds);
-        let mut left_out = Vec::new();
+        let mut skipped_files = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
-            // A sweep that has reused earlier runs keeps all that those had recorded.
-            let has_more = name == journal::FINISHED && self.manifest.recorded != again.manifest.recorded;
+            // A sweep that reused earlier runs keeps everything that they had recorded.
+            let has_extra_metrics = name == journal::FINISHED && self.manifest.recorded != repeated.manifest.recorded;
             // A journal's checksums cover the scenario's hash, which may be in an earlier form.
             let is_rehashed = name == journal::FINISHED
                 && is_same_build
-                && self.manifest.scenario_hash != again.manifest.scenario_hash;
-            if again.store.has(name) && !has_more && !is_rehashed {
-                differences.compare(name, &self.file(name)?, &again.file(name)?)?
+                && self.manifest.scenario_hash != repeated.manifest.scenario_hash;
+            if repeated.store.has(name) && !has_extra_metrics && !is_rehashed {
+                differences.compare(name, &self.file(name)?, &repeated.file(name)?)?
             } else {
-                left_out.push(name.to_string())
+                skipped_files.push(name.to_string())
             }
         }
-        let other_runs: Vec<(u32, u64)> = other_runs.map(|(run, _)| *run).collect();
-        if !other_runs.is_empty() {
-            caveats.insert(0, self.drift_to(&again));
+        let differing_runs: Vec<(u32, u64)> = differing_runs.map(|(run, _)| *run).collect();
+        if !differing_runs.is_empty() {
+            caveats.insert(0, self.drift_to(&repeated));
             caveats.extend(remedy);
         }
-        Ok(Reproduction { runs: stored_digests.len(), other_runs, is_same_build, differences, left_out, caveats })
+        Ok(Reproduction {
+            runs: stored_digests.len(),
+            other_runs: differing_runs,
+            is_same_build,
+            differences,
+            left_out: skipped_files,
+            caveats,
+        })
     }
 
-    /// Says how far the numbers of the settings have moved.
-    fn drift_to(&self, again: &Results) -> String {
+    /// Describes how far the metrics of the settings differ in `repeated`.
+    fn drift_to(&self, repeated: &Results) -> String {
         let metrics = Metric::all();
         let mut drift = Drift::default();
         for stored in self.settings() {
-            let Some(now) = again.settings().iter().find(|now| now.values() == stored.values()) else { continue };
+            let Some(current) = repeated.settings().iter().find(|current| current.values() == stored.values()) else {
+                continue;
+            };
             let name = if stored.values().is_empty() { String::new() } else { stored.to_string() };
             for metric in &metrics {
                 let column = metric.column();
-                drift.add(&escape_control_chars(&name), metric, stored.metric(&column), now.metric(&column));
+                drift.add(&escape_control_chars(&name), metric, stored.metric(&column), current.metric(&column));
             }
         }
         let method = if self.manifest.seeds.len() > 1 { " These are medians over the seeds." } else { "" };
         drift.sentence() + method
     }
 
-    /// Adds `--show`, `--by` and `--history`, which are no overrides.
+    /// Restores `--show`, `--by` and `--history`, which are not overrides.
     fn with_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
         let scenario = scenario.history(self.store.has(super::run::HISTORY));
         if self.manifest.format() < 13 {
@@ -81,7 +90,7 @@ impl Results {
         request.by.iter().try_fold(scenario, |scenario, by| scenario.rank_by(by))
     }
 
-    /// Earlier manifests lack the request, so it is inferred from what it has led to.
+    /// Infers the options from the summary, since older manifests do not record them.
     fn with_options_of_the_summary(&self, mut scenario: Scenario) -> Scenario {
         let (columns, answer) = match &self.summary {
             Summary::Run(run) => (&run.columns, None),
@@ -94,7 +103,7 @@ impl Results {
         names.find_map(|name| scenario.clone().rank_by(name).ok()).unwrap_or(scenario)
     }
 
-    /// Only the stored runs are simulated, since a sweep may be partial, or have added seeds as they were needed.
+    /// Repeats only the stored runs, since a sweep may be partial, or may have added seeds adaptively.
     fn simulated_again(&self, scenario: Scenario) -> Result<Results, Error> {
         let mut campaign = scenario.sweep_campaign()?;
         campaign.context_hash = self.manifest.provenance().build().context_hash();
@@ -102,9 +111,9 @@ impl Results {
             return Ok(scenario.plan(campaign)?.run()?.into_results());
         }
         campaign.sampling = self.manifest.provenance().sampling;
-        let place = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
+        let index_of = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
         let runs = self.digests_by_run()?.into_keys();
-        let jobs: Vec<_> = runs.filter_map(|(number, seed)| Some(Job { setting: place(number)?, seed })).collect();
+        let jobs: Vec<_> = runs.filter_map(|(number, seed)| Some(Job { setting: index_of(number)?, seed })).collect();
         let has_long_tables = self.store.has("long.csv") || self.store.has("slices.csv");
         Ok(scenario.plan(campaign)?.sweep_of(Some(jobs), has_long_tables)?.into_results())
     }

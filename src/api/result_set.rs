@@ -1,4 +1,4 @@
-//! All that a directory holds, for the commands whose verdict must account for it.
+//! All results below a directory, for commands whose verdict must account for every one of them.
 
 use crate::view::terminal::{self, Replays};
 use std::collections::BTreeSet;
@@ -10,21 +10,25 @@ use crate::results::folders::finder::Found;
 use crate::results::folders::pairing::{Candidate, Pairing, pairings};
 use crate::results::folders::renewed::{LIST, Renewal, SuiteFolder};
 
+/// The finished results below a directory, and the directories that were skipped.
 pub(crate) struct ResultSet {
     root: PathBuf,
     pub finished: Vec<Results>,
     /// The directories that get no verdict.
     pub omissions: Vec<Omission>,
-    /// What was skipped because it is not current.
+    /// Notes on results that were skipped because they are outdated.
     pub notes: Vec<String>,
 }
 
 impl ResultSet {
-    /// Opens all results below `path`, or only its own if it has some. If `other` is below `path`, it is left out.
+    /// Opens the results in `path`, or all results below it if it has none of its own. Skips `other` if it is below
+    /// `path`.
     pub fn open(path: &Path, other: Option<&Path>) -> Result<ResultSet, Error> {
-        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
-        let other = other.map(real).filter(|other| other.starts_with(real(path)) && *other != real(path));
-        let is_included = |directory: &PathBuf| other.as_ref().is_none_or(|other| !real(directory).starts_with(other));
+        let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
+        let other =
+            other.map(canonical).filter(|other| other.starts_with(canonical(path)) && *other != canonical(path));
+        let is_included =
+            |directory: &PathBuf| other.as_ref().is_none_or(|other| !canonical(directory).starts_with(other));
         let Found { mut finished, mut unfinished, with_backups, .. } = Found::below(path)?;
         finished.retain(is_included);
         unfinished.retain(|(directory, _)| is_included(directory));
@@ -41,8 +45,8 @@ impl ResultSet {
         }
         if has_own_results {
             for nested in finished.split_off(1) {
-                let because = "it holds other results than those named";
-                omissions.push(Omission::new(&nested.display().to_string(), because, Excuse::User));
+                let reason = "it holds other results than those named";
+                omissions.push(Omission::new(&nested.display().to_string(), reason, Excuse::User));
             }
         }
         let finished = finished.iter().map(Results::open).collect::<Result<_, _>>()?;
@@ -54,14 +58,15 @@ impl ResultSet {
         Ok(ResultSet { root: path.into(), finished, omissions, notes })
     }
 
-    /// After `--out results`, a command without that option writes below the first results, and may outdate them.
+    /// Adds the results in the default subdirectory. After `--out results`, a command without that option writes below
+    /// the first results, and may supersede them.
     pub fn add_later_results(&mut self) -> Result<(), Error> {
         let [only] = &self.finished[..] else { return Ok(()) };
-        let usual_folder = self.root.join(only.name());
-        if only.path() != Some(&self.root) || !usual_folder.is_dir() {
+        let default_folder = self.root.join(only.name());
+        if only.path() != Some(&self.root) || !default_folder.is_dir() {
             return Ok(());
         }
-        for path in Found::below(&usual_folder)?.finished {
+        for path in Found::below(&default_folder)?.finished {
             let name = path.display().to_string();
             if let Some(position) = self.omissions.iter().rposition(|omission| omission.what == name) {
                 self.omissions.remove(position);
@@ -71,7 +76,7 @@ impl ResultSet {
         Ok(())
     }
 
-    /// Leaves out the results that the last suite with `--force` has not renewed.
+    /// Drops the results that the last suite run with `--force` did not regenerate.
     pub fn drop_outdated(&mut self) {
         for results in std::mem::take(&mut self.finished) {
             let path = results.path().unwrap_or(&self.root);
@@ -85,7 +90,7 @@ impl ResultSet {
         }
     }
 
-    /// Which of these results are compared with which of `new`.
+    /// Pairs these results with those of `new` for comparison.
     pub fn pairings_with(&self, new: &ResultSet) -> Vec<Pairing> {
         pairings(&self.candidates(), &new.candidates())
     }
@@ -100,31 +105,31 @@ impl ResultSet {
         candidates
     }
 
-    /// The folder with the names of its scenarios, for a message.
+    /// Describes the directory and the names of its scenarios, for a message.
     pub fn inventory(&self) -> String {
         let names = BTreeSet::from_iter(self.finished.iter().map(Results::name));
         format!("{} has {}", self.root.display(), Vec::from_iter(names).join(", "))
     }
 
-    /// The omissions that make a verdict inconclusive.
+    /// Returns the omissions that make a verdict inconclusive.
     pub fn unfinished(&self) -> impl Iterator<Item = &Omission> {
         self.omissions.iter().filter(|omission| omission.excuse == Excuse::None)
     }
 
-    /// The omissions as lines of a screen.
+    /// Formats the omissions for the terminal.
     pub fn warnings(&self, width: usize) -> String {
         let mut out = String::new();
         terminal::omissions(&mut out, &self.omissions, width);
         out
     }
 
-    /// The list of what a replay is asked, still without any verdict.
+    /// Returns the list of results to replay, without verdicts yet.
     pub fn replays(&self) -> Replays {
         let name = |results: &Results| results.path().map_or(String::new(), |path| path.display().to_string());
         Replays::new(self.finished.iter().map(name).collect(), self.omissions.clone())
     }
 
-    /// Whether it is one directory of results, and no suite.
+    /// Returns whether this is a single result directory rather than a suite.
     pub fn is_one(&self) -> bool {
         let [only] = &self.finished[..] else { return false };
         self.unfinished().all(|omission| only.path() == Some(Path::new(&omission.what)))

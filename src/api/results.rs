@@ -1,5 +1,5 @@
-//! The results of a run or a sweep. New results are read from their files too, so they equal results that are opened
-//! later.
+//! The results of a run or a sweep. Fresh results are also read back from their files, so they equal results that are
+//! opened later.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -24,7 +24,26 @@ use crate::results::{data_copies, journal, ongoing, untrusted};
 #[cfg(feature = "cli")]
 use crate::view::terminal::{self, Verbosity};
 
-/// The judged results of a run or a sweep, in memory or in a directory.
+/// The evaluated results of a run or a sweep, in memory or in a directory.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Results, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let run = scenario.run()?;
+///
+/// let directory = tempfile::tempdir()?;
+/// run.save(directory.path())?;
+/// let results = Results::open(directory.path())?;
+///
+/// assert!(!results.is_sweep());
+/// assert_eq!(results.digests(), run.digests());
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 pub struct Results {
     pub(super) store: Store,
     pub(super) manifest: ManifestFile,
@@ -32,7 +51,7 @@ pub struct Results {
     settings: Vec<Setting>,
     /// Whether the status and the text report the recommendation instead of the expectations.
     is_choice: bool,
-    /// All tables, which are large and only needed for figures.
+    /// All tables. They are large, so they are loaded on first use.
     pub(super) tables: OnceCell<files::Results>,
 }
 
@@ -40,7 +59,7 @@ pub struct Results {
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Expectation {
-    /// The expectation in words.
+    /// A description of the expectation.
     pub text: String,
     /// The number of the setting.
     pub setting: usize,
@@ -53,8 +72,12 @@ pub struct Expectation {
 }
 
 impl Plan {
-    /// Assembles results from the files and digests of this plan's runs, which the caller kept outside of a
+    /// Assembles results from the files and digests of this plan's runs, which the caller has kept outside a
     /// [`Results`].
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if `summary.json`, or the `summary.csv` of a sweep, is missing or malformed.
     pub fn results(
         &self,
         files: impl IntoIterator<Item = (impl Into<String>, Vec<u8>)>,
@@ -88,18 +111,27 @@ impl Plan {
 }
 
 impl Results {
-    /// Opens the directory of a run or a sweep, which any release may have written. A file that was edited or damaged is
-    /// refused when it is read.
+    /// Opens the directory of a run or a sweep, which any release may have written. Each file is verified when it is
+    /// read.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if the directory holds no finished results, holds a shard or results in a newer
+    /// format, or if a file is missing, damaged or edited.
     pub fn open(path: impl AsRef<Path>) -> Result<Results, Error> {
         Results::of_tables(files::Results::of_directory(path.as_ref())?)
     }
 
-    /// Opens all results in a directory, which may hold one or several, such as `results/NAME`.
+    /// Opens all results in or below a directory, such as `results/NAME`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if there are no finished results, or if any of them cannot be [opened](Results::open).
     pub fn open_all(path: impl AsRef<Path>) -> Result<Vec<Results>, Error> {
         files::Results::all_in(path.as_ref())?.into_iter().map(Results::of_tables).collect()
     }
 
-    /// Sentences about what was asked and has no verdict.
+    /// Returns sentences that describe what was requested but has no verdict.
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
         crate::view::omissions::sentences(&self.summary.omissions())
@@ -141,7 +173,7 @@ impl Results {
         Ok(Results { is_choice: manifest.is_choice(), store, manifest, summary, settings, tables: OnceCell::new() })
     }
 
-    /// Lets the status and the text report the recommendation. The files remain those of a sweep.
+    /// Makes the status and the text report the recommendation. The files remain those of a sweep.
     pub(super) fn present_as_choice(&mut self) {
         self.is_choice = true;
         if let Summary::Sweep(sweep) = &mut self.summary
@@ -159,7 +191,7 @@ impl Results {
         }
     }
 
-    /// The name of the experiment.
+    /// Returns the name of the experiment.
     pub fn name(&self) -> &str {
         match &self.summary {
             Summary::Run(run) => &run.scenario,
@@ -167,17 +199,17 @@ impl Results {
         }
     }
 
-    /// The directory of the results; `None` if they are in memory.
+    /// Returns the directory of the results, or `None` if they are in memory.
     pub fn path(&self) -> Option<&Path> {
         self.store.path()
     }
 
-    /// Whether the results come from a sweep rather than a single run.
+    /// Returns whether the results come from a sweep rather than a single run.
     pub fn is_sweep(&self) -> bool {
         self.of_sweep().is_some()
     }
 
-    /// The overall verdict.
+    /// Returns the overall verdict.
     pub fn status(&self) -> Status {
         match &self.summary {
             Summary::Run(run) => run.status,
@@ -185,12 +217,12 @@ impl Results {
         }
     }
 
-    /// The settings with their metrics; a single run has one.
+    /// Returns the settings with their metrics. A single run has one setting.
     pub fn settings(&self) -> &[Setting] {
         &self.settings
     }
 
-    /// The verdict on each expectation in each setting.
+    /// Returns the verdict on each expectation in each setting.
     pub fn expectations(&self) -> Vec<Expectation> {
         match &self.summary {
             Summary::Run(run) => run.expect.iter().map(run_expectation).collect(),
@@ -198,7 +230,8 @@ impl Results {
         }
     }
 
-    /// The setting and the seed of the first run of a sweep that violates an expectation, in one setting or in any.
+    /// Returns the setting and seed of the first run of a sweep that violates an expectation, optionally restricted to
+    /// one setting.
     #[cfg(feature = "cli")]
     pub(crate) fn first_failing_run(&self, setting: Option<u32>) -> Option<(u32, u64)> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
@@ -208,33 +241,35 @@ impl Results {
         runs.find(|(number, _)| setting.is_none_or(|setting| setting == *number))
     }
 
-    /// Which settings of a sweep meet its bounds. Returns `None` without bounds, or with one setting or one seed,
-    /// unless a setting was to be chosen.
+    /// Returns the recommendation: which settings of a sweep meet its bounds. Returns `None` if there are no bounds, or
+    /// if there is only one setting or one seed, unless the results come from `choose`.
     pub fn answer(&self) -> Option<Answer> {
         self.of_sweep()?.answer.clone()
     }
 
-    /// The lost writes, stale reads and failed operations of each setting of a sweep, in all its runs.
+    /// Returns the lost writes, stale reads and failed operations of each setting of a sweep, in all its runs.
     pub fn harms(&self) -> Vec<Harm> {
         self.of_sweep().map_or_else(Vec::new, |sweep| sweep.harms.clone())
     }
 
-    /// The Pareto frontier: the settings of a sweep that no other setting dominates. `None` if no settings compete.
+    /// Returns the Pareto frontier: the settings of a sweep that no other setting dominates. Returns `None` if no
+    /// settings compete.
     pub fn frontier(&self) -> Option<Frontier> {
         self.of_sweep()?.frontier.clone()
     }
 
-    /// The headline latencies of a sweep that was asked for a precision.
+    /// Returns the headline latencies of a sweep with a target [`precision`](crate::Scenario::precision).
     pub fn precision(&self) -> Option<Precision> {
         self.of_sweep()?.precision.clone()
     }
 
-    /// The table of drills, or of other cases, with its assumptions: one for each configuration. Empty without cases.
+    /// Returns the tables of drills or other cases with their assumptions, one for each configuration. The list is
+    /// empty if the sweep has no cases.
     pub fn cases(&self) -> &[CaseTable] {
         self.of_sweep().map_or(&[], |sweep| &sweep.cases)
     }
 
-    /// The paths of the delays that the scenario assumes, on which all latencies rest.
+    /// Returns the paths of the delays that the scenario only assumes. All latencies depend on them.
     pub fn assumed_delays(&self) -> Vec<String> {
         match &self.summary {
             Summary::Run(run) => run.assumed_delays.clone(),
@@ -242,13 +277,13 @@ impl Results {
         }
     }
 
-    /// The summary of the results as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the summary of the results as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         self.screen(Verbosity::Answer, width)
     }
 
-    /// The summary with all settings, tables and reasons, as `--details` prints it.
+    /// Returns the summary with all settings, tables and reasons, as `--details` prints it.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> String {
         self.screen(Verbosity::Details, width)
@@ -262,13 +297,13 @@ impl Results {
         }
     }
 
-    /// Markdown for a pull request, with the verdict first.
+    /// Returns a Markdown report for a pull request, with the verdict first.
     #[cfg(feature = "cli")]
     pub fn markdown(&self) -> String {
         self.for_ci().markdown()
     }
 
-    /// JUnit XML for CI systems, with a test case for each expectation in each setting.
+    /// Returns a JUnit XML report for CI systems, with a test case for each expectation in each setting.
     #[cfg(feature = "cli")]
     pub fn junit(&self) -> String {
         self.for_ci().suite().xml()
@@ -276,7 +311,7 @@ impl Results {
 
     #[cfg(feature = "cli")]
     pub(crate) fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
-        // The details of a sweep can be longer than a report may be.
+        // The details of a sweep can exceed the size limit of a report.
         let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
         crate::view::ci::results::Report {
             name: self.name(),
@@ -292,7 +327,7 @@ impl Results {
         }
     }
 
-    /// Caveats that affect how far the results can be trusted.
+    /// Returns caveats that affect how far the results can be trusted.
     pub fn notices(&self) -> Vec<String> {
         match &self.summary {
             Summary::Run(run) => run.notices.clone(),
@@ -300,29 +335,39 @@ impl Results {
         }
     }
 
-    /// The digest of each run in hexadecimal, by setting and then by seed.
+    /// Returns the digest of each run in hexadecimal, ordered by setting and then by seed.
     pub fn digests(&self) -> Vec<String> {
         self.manifest.digests.clone()
     }
 
-    /// The names of the files, without `manifest.json`.
+    /// Returns the names of the files, without `manifest.json`.
     pub fn file_names(&self) -> impl Iterator<Item = &str> {
         self.manifest.files.names()
     }
 
-    /// The content of a file, such as `runs.csv`. A file that has changed on disk is refused.
+    /// Returns the content of a result file, such as `runs.csv`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if there is no such file, or if the file or the directory's results have changed on
+    /// disk.
     pub fn file(&self, name: &str) -> Result<Vec<u8>, Error> {
         self.verify([])?;
         Ok(self.store.bytes(name)?)
     }
 
-    /// Opens a result file for streaming. A file that has changed on disk is refused.
+    /// Opens a result file for streaming.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if there is no such file, or if the file or the directory's results have changed on
+    /// disk.
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, Error> {
         self.verify([])?;
         Ok(self.store.reader(name)?)
     }
 
-    /// Makes sure that a directory still holds these results, and that the files in `names` are unchanged.
+    /// Verifies that the directory still holds these results, and that the files in `names` are unchanged.
     fn verify<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> Result<(), Error> {
         let Some(path) = self.path() else { return Ok(()) };
         let stored = StoredResults::read(path)?;
@@ -332,7 +377,14 @@ impl Results {
         Ok(names.into_iter().filter(|name| *name != MANIFEST).try_for_each(|name| stored.check(name))?)
     }
 
-    /// Writes all files into a directory, as the command line does.
+    /// Writes all result files to a directory, as the command line does.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the destination requests a long table.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
     pub fn save(&self, destination: impl Into<Destination>) -> Result<(), Error> {
         let destination = destination.into();
         destination.refuse_long_table()?;
@@ -346,7 +398,7 @@ impl Results {
             let mut file = self.store.reader(name)?;
             directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;
         }
-        // The journal of an interrupted sweep must go, or resuming that sweep would overwrite these results.
+        // Remove the journal of an interrupted sweep, or resuming that sweep would overwrite these results.
         directory.remove(journal::NAME)?;
         Ok(directory.remove(ongoing::REPORT)?)
     }

@@ -1,4 +1,4 @@
-//! A single run, with all its numbers.
+//! Simulates a single run and exposes its results.
 
 use std::fmt;
 use std::io::Write;
@@ -18,7 +18,24 @@ use crate::results::{ongoing, tables};
 
 pub(super) const HISTORY: &str = "history.jsonl";
 
-/// A finished run. It dereferences to its [`Results`].
+/// A finished run. Dereferences to its [`Results`].
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Scenario, Status};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }],
+///   "expect": [{ "metric": "get.success", "at_least": 0.9 }]
+/// }"#)?;
+/// let run = scenario.seed(7).run()?;
+///
+/// assert_eq!(run.seed(), 7);
+/// assert_eq!(run.metric("get.success"), Some(1.0));
+/// assert_eq!(run.status(), Status::Passed);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Run {
     results: Results,
     simulation: Box<Simulation>,
@@ -26,18 +43,28 @@ pub struct Run {
 }
 
 impl Scenario {
-    /// Simulates the only run of the scenario.
+    /// Simulates the scenario's single run in memory. See [`Run`] for an example.
     ///
     /// # Errors
-    /// Among other cases, if the scenario has several runs: [`seed`](Scenario::seed) picks one, and
-    /// [`sweep`](Scenario::sweep) simulates all.
+    ///
+    /// - Any error of [`validate`](crate::Scenario::validate).
+    /// - [`Error::Input`] if the scenario has several runs. Use [`seed`](Scenario::seed) to pick one, or
+    ///   [`sweep`](Scenario::sweep) to simulate all.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics.
     pub fn run(&self) -> Result<Run, Error> {
         self.validate()?.run()
     }
 }
 
 impl Plan {
-    /// Simulates the only run of the plan, like [`Scenario::run`].
+    /// Simulates the plan's single run in memory, like [`Scenario::run`].
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the plan has several runs.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics.
     pub fn run(&self) -> Result<Run, Error> {
         let simulation = Simulation::from_plan(self)?;
         let (run, history) = simulation.run(simulation.has_history().then(Vec::new))?;
@@ -48,8 +75,16 @@ impl Plan {
         Ok(Run { results, simulation: Box::new(simulation), run: Box::new(run) })
     }
 
-    /// Simulates the only run of the plan into a directory, which is checked before the run. A history is written as
-    /// the run goes.
+    /// Simulates the plan's single run and writes its results to a directory, which is checked before the run starts. A
+    /// history is streamed to disk during the run.
+    ///
+    /// # Errors
+    ///
+    /// - Any error of [`run`](Plan::run).
+    /// - [`Error::Input`] if the destination requests a long table, or if the results would overwrite the scenario or a
+    ///   file that it needs.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
         let destination = destination.into();
         let simulation = Simulation::from_plan(self)?;
@@ -58,8 +93,8 @@ impl Plan {
         let mut directory = self.prepare_directory(&destination, &provenance)?;
         let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;
         // An incomplete history is useless.
-        let ended = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));
-        let (run, history) = ended?;
+        let outcome = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));
+        let (run, history) = outcome?;
         history.map(|history| directory.keep(HISTORY, history)).transpose()?;
         let single = simulation.judged(&run);
         for (name, bytes) in single.files().into_iter().filter(|(name, _)| *name != "scenario.json") {
@@ -71,7 +106,7 @@ impl Plan {
     }
 }
 
-/// The only run of a plan.
+/// The single run of a plan, ready to be simulated.
 struct Simulation {
     plan: Plan,
     /// The plan's campaign, extended to check the properties that are not asserted.
@@ -104,9 +139,9 @@ impl Simulation {
         let mut run = match host.simulate(&self.config, setting, checks, true, observer) {
             Ok(run) => run,
             Err(Abort::Stopped) => return Err(Error::interrupted()),
-            Err(Abort::Panic(why)) => {
+            Err(Abort::Panic(message)) => {
                 return Err(Error::Bug(
-                    self.plan.bug_of(&RunSummary::failed(setting, *seed, checks, why)).unwrap_or_default(),
+                    self.plan.bug_of(&RunSummary::failed(setting, *seed, checks, message)).unwrap_or_default(),
                 ));
             }
         };
@@ -120,27 +155,37 @@ impl Simulation {
 }
 
 impl Run {
-    /// The seed of the run.
+    /// Returns the seed of the run.
     pub fn seed(&self) -> u64 {
         self.run.seed
     }
 
-    /// The hash of the run's events: equal digests mean equal events.
+    /// Returns the hash of the run's events. Equal digests mean equal events.
     pub fn digest(&self) -> u128 {
         self.run.end.digest
     }
 
-    /// The value of a metric, or of any other stored [`Query`](crate::Query). [`Results::values`] says why one is missing.
+    /// Returns the value of a metric, or of any other stored [`Query`](crate::Query). Use [`Results::values`] to find
+    /// out why a value is missing.
     pub fn metric(&self, name: &str) -> Option<f64> {
         if name.contains(' ') { self.values(name).ok()?.first()?.value } else { self.settings()[0].metric(name) }
     }
 
-    /// The history of the run's operations, if [`Scenario::history`] enabled recording.
+    /// Returns the history of the run's operations.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Stored`] if recording was not enabled with [`Scenario::history`], or if the file has changed.
+    /// - [`Error::Input`] if the history is too large to read.
     pub fn history(&self) -> Result<History, Error> {
         History::from_bytes(HISTORY, self.file(HISTORY)?, Some(HistoryFormat::Jsonl))
     }
 
-    /// The run as the header and one row of `runs.csv`.
+    /// Returns the run as CSV: the header and one row of `runs.csv`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if the table cannot be built.
     pub fn csv(&self) -> Result<Vec<u8>, Error> {
         let single = self.simulation.judged(&self.run);
         let mut aggregate = Aggregate::default();
@@ -151,7 +196,7 @@ impl Run {
         Ok(table)
     }
 
-    /// The summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the summary of the run as the command line prints it, `width` columns wide, with ANSI styles.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         self.results.text(width)

@@ -1,4 +1,5 @@
-//! A scenario with its overrides, seeds and limits. Each action, such as `run` or `sweep`, is in a file of its own.
+//! The [`Scenario`] builder, with its overrides, seeds and limits. Operations such as `run` and `sweep` are implemented
+//! in their own modules.
 
 use crate::campaign::verdicts::checklist::Omission;
 use std::fmt::{self, Display};
@@ -20,31 +21,49 @@ use crate::scenario::source::{CachingSource, Disk};
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, memory_estimate, swarm};
 
-/// The name of a scenario from standard input.
+/// The file name of a scenario that was read from standard input.
 const STANDARD_INPUT: &str = "<stdin>";
 
-/// An experiment: a cluster, its clients, faults and expectations, and perhaps the axes of a sweep.
+/// An experiment: a cluster, its clients, faults and expectations, and optionally the axes of a sweep.
 ///
-/// A `Scenario` holds the unvalidated text. Each action, such as `run`, validates the text together with the overrides,
-/// and reports all problems at once.
+/// A `Scenario` holds unvalidated text. Each operation, such as [`run`](Scenario::run), validates the text together
+/// with the overrides, and reports all problems together.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+///
+/// // A run is determined by its scenario and its seed.
+/// let digest = scenario.clone().seed(1).run()?.digest();
+/// assert_eq!(scenario.clone().seed(1).run()?.digest(), digest);
+/// assert_ne!(scenario.seed(2).run()?.digest(), digest);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 #[derive(Clone)]
 pub struct Scenario {
     pub(super) source: Arc<dyn Source + Send>,
-    /// The plain source that callers see in place of `source`. [`Scenario::with_source`] replaces both.
+    /// The source that callers see in place of `source`; it shares no parsed data. `with_source` replaces both.
     pub(super) plain_source: Arc<dyn Source + Send>,
+    /// The overrides as (path, value) pairs, in the order in which they apply.
     pub(super) set: Vec<(String, String)>,
     pub(super) seeds: Option<Seeds>,
     pub(super) chaos: bool,
     pub(super) history: bool,
     pub(super) setting: Option<u32>,
+    /// The (axis, value) pairs that select a setting.
     pub(super) points: Vec<(String, String)>,
     pub(super) goal: Goal,
-    /// Further columns of the table of settings.
+    /// Additional columns for the table of settings.
     pub(super) shown: Vec<ShownName>,
     pub(super) max_memory: u64,
-    /// Where its file would be, if it was read from one.
+    /// The path of the scenario's file, if it has one. The file need not exist.
     pub(super) file: Option<PathBuf>,
-    /// What drills or `--require` have taken out of the user's scenario.
+    /// The parts of the user's scenario that drills, `--require` or `--skip-sla` removed.
     pub(super) left_out: Vec<Omission>,
     pub(super) host: Arc<dyn Host>,
     /// The stored runs, if the scenario was restored from results.
@@ -52,43 +71,63 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// The name of the [`profile`](Scenario::profile), which [`open`](Scenario::open) understands.
+    /// The name under which [`open`](Scenario::open) finds the built-in [`profile`](Scenario::profile).
     pub const PROFILE: &str = swarm::BUILT_IN;
 
-    /// The size of the largest scenario or data file that is read, in bytes.
+    /// The maximum size of a scenario or data file, in bytes.
     pub const MAX_BYTES: usize = MAX_BYTES;
 
     /// Reads a scenario file. Paths of data files are relative to the scenario file.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the file cannot be read, is not text, or exceeds [`MAX_BYTES`](Scenario::MAX_BYTES).
+    /// Its content is validated later.
     pub fn load(path: impl AsRef<Path>) -> Result<Scenario, Error> {
         let source = Disk::open(&path.as_ref().to_string_lossy()).map_err(Error::input)?;
         Ok(Scenario { file: Some(path.as_ref().into()), ..Scenario::from_source(source) })
     }
 
-    /// A scenario from its JSON, in which comments are allowed. Data files are relative to the working directory.
+    /// Creates a scenario from JSON text, which may contain comments. Data files are relative to the working directory.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] under the conditions of [`from_bytes`](Scenario::from_bytes).
     pub fn from_text(text: &str) -> Result<Scenario, Error> {
         Scenario::from_bytes("scenario.jsonc", text.into(), Path::new("."))
     }
 
     /// Reads a scenario from bytes. Error messages call the scenario `name`, and data files are relative to
     /// `directory`. Comments are allowed only if `name` ends in `.jsonc`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the bytes are not text, or exceed [`MAX_BYTES`](Scenario::MAX_BYTES). The content is
+    /// validated later.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Scenario, Error> {
         let source = Disk::of(name, bytes, directory).map_err(Error::input)?;
         let file = Path::new(name).file_name();
         Ok(Scenario { file: file.map(|name| directory.join(name)), ..Scenario::from_source(source) })
     }
 
-    /// Reads a scenario from a stream, which messages call `<stdin>` and commands `-`.
+    /// Reads a scenario from a stream. Error messages call it `<stdin>`, and suggested commands call it `-`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if reading fails, or if the content is not text or exceeds
+    /// [`MAX_BYTES`](Scenario::MAX_BYTES).
     pub fn from_reader(reader: impl std::io::Read) -> Result<Scenario, Error> {
         let bytes = read_stream(reader, MAX_BYTES).map_err(super::input::unreadable(STANDARD_INPUT))?;
         Scenario::from_bytes(STANDARD_INPUT, bytes, Path::new("."))
     }
 
-    /// The built-in profile of [`check`](Scenario::check), which draws the cluster's settings for each seed as well.
+    /// Returns the built-in profile for [`check`](Scenario::check), in which each seed also randomises the cluster's
+    /// configuration.
     pub fn profile() -> Scenario {
         Scenario::from_source(swarm::built_in())
     }
 
-    /// A scenario whose text and data files come from a custom [`Source`].
+    /// Creates a scenario whose text and data files come from a custom [`Source`].
     pub fn from_source(source: impl Source + Send + 'static) -> Scenario {
         let source = Arc::new(CachingSource::new(source.policies(), scenario::extends::resolved(Arc::new(source))));
         Scenario {
@@ -120,22 +159,34 @@ impl Scenario {
         Scenario { plain_source: Arc::new(CachingSource::without_sharing(Arc::clone(&source))), source, ..self }
     }
 
-    /// The source of the scenario's name, text and data files.
+    /// Returns the source of the scenario's name, text and data files.
     pub fn source(&self) -> &dyn Source {
         &*self.plain_source
     }
 
-    /// The source whose runs share parsed data files. Their distributions only refer to shared samples, so neither this
-    /// source nor a configuration built from it may be handed to a caller.
+    /// Returns the source whose runs share parsed data files. Distributions built from it only refer to the shared
+    /// samples, so neither this source nor a configuration built from it may be handed to a caller.
     pub(super) fn sharing_source(&self) -> &dyn Source {
         &*self.source
     }
 
-    /// Overrides a field, as `--set` does: the value is JSON, or else a text such as `5s`.
+    /// Overrides a field, as `--set` does. The value is parsed as JSON, or else taken as a string, such as `5s`.
     ///
     /// # Errors
-    /// The scenario's text is not JSON, or there is no such field. Values are checked later, since they may depend on
-    /// each other.
+    ///
+    /// Returns [`Error::Scenario`] if the scenario's text is not JSON, or if there is no such field. Values are
+    /// validated later, since they may depend on each other.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::{Error, Scenario};
+    ///
+    /// let scenario = Scenario::example("smallest")?.set("name", "larger")?.set("cluster.nodes", 12)?;
+    /// assert_eq!(scenario.validate()?.name(), "larger");
+    /// assert!(matches!(scenario.set("cluster.nodez", 12), Err(Error::Scenario(_))));
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn set(self, path: &str, value: impl Display) -> Result<Scenario, Error> {
         let scenario = self.overrides([(path.into(), value.to_string())]);
         match Draft::read(scenario.sharing_source(), &scenario.set)?.understand() {
@@ -146,76 +197,94 @@ impl Scenario {
         }
     }
 
-    /// Overrides several fields, whose problems are reported later with all others.
+    /// Overrides several fields without checking them. Any problems are reported when the scenario is validated.
     pub fn overrides(mut self, overrides: impl IntoIterator<Item = (String, String)>) -> Scenario {
         self.set.extend(overrides.into_iter().map(|(path, value)| (long_path(&path), value)));
         self
     }
 
-    /// Varies a field in a sweep. The axes that are given in this way replace those of the file.
+    /// Adds a sweep axis called `name` that varies the field at `path`. Axes added this way replace those of the file.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Scenario`] if the scenario's text is not JSON, or if an override cannot be applied. `path` and
+    /// `values` are validated later.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::Scenario;
+    ///
+    /// let scenario = Scenario::example("smallest")?
+    ///     .axis("r", "cluster.replication.r", 1..=3)?
+    ///     .axis("w", "cluster.replication.w", [1, 3])?;
+    /// assert_eq!(scenario.validate()?.setting_count(), 3 * 2);
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn axis(mut self, name: &str, path: &str, values: impl IntoIterator<Item: Display>) -> Result<Scenario, Error> {
         const AXES: &str = "sweep.axes";
-        let earlier = self.set.iter().rposition(|(path, _)| path == AXES).map(|at| self.set.remove(at).1);
-        let mut axes: Vec<Json> = earlier.and_then(|axes| serde_json::from_str(&axes).ok()).unwrap_or_default();
-        let value = |text: String| serde_json::from_str(&text).unwrap_or(Json::String(text));
-        let values: Vec<Json> = values.into_iter().map(|item| value(item.to_string())).collect();
+        let previous = self.set.iter().rposition(|(path, _)| path == AXES).map(|index| self.set.remove(index).1);
+        let mut axes: Vec<Json> = previous.and_then(|axes| serde_json::from_str(&axes).ok()).unwrap_or_default();
+        let parse_value = |text: String| serde_json::from_str(&text).unwrap_or(Json::String(text));
+        let values: Vec<Json> = values.into_iter().map(|item| parse_value(item.to_string())).collect();
         axes.push(json!({ "name": name, "path": path, "values": values }));
         self.set(AXES, Json::Array(axes))
     }
 
-    /// Adds a number to the screen, such as `anti_entropy.bytes` or `ops.success in cut of region:ap`. The runs store it.
-    /// A topic, such as `hints`, adds its numbers. `tail` adds the [latency breakdown](super::Results::tail).
+    /// Records a metric, such as `anti_entropy.bytes` or `ops.success in cut of region:ap`, and adds it to the summary.
+    /// A topic, such as `hints`, adds all its metrics, and `tail` adds the [latency breakdown](crate::Results::tail).
     ///
     /// # Errors
-    /// The text is neither a [`Query`](crate::Query) nor a topic.
+    ///
+    /// Returns [`Error::Input`] if `metric` is neither a [`Query`](crate::Query) nor a topic.
     pub fn show(mut self, metric: &str) -> Result<Scenario, Error> {
         self.shown.push(ShownName::parse(metric).map_err(cannot_show(metric))?);
         Ok(self)
     }
 
-    /// Replaces the file's seeds by a single seed.
+    /// Replaces the file's seeds with a single seed.
     pub fn seed(self, seed: u64) -> Scenario {
         self.seeds(seed..=seed)
     }
 
-    /// Replaces the file's seeds by a range, or by a count of seeds that starts at the scenario's `seed`.
+    /// Replaces the file's seeds with a range, or with a count of seeds that starts at the scenario's `seed`.
     pub fn seeds(self, seeds: impl Into<Seeds>) -> Scenario {
         Scenario { seeds: Some(seeds.into()), ..self }
     }
 
-    /// Adds the random faults and settings that [`check`](Scenario::check) draws for the seed.
+    /// Sets whether to add the random faults and configuration that [`check`](Scenario::check) generates for the seed.
     pub fn chaos(self, chaos: bool) -> Scenario {
         Scenario { chaos, ..self }
     }
 
-    /// Records the operations of a single run, as `measure.history` does.
+    /// Sets whether a single run records its [`History`](crate::History), as the field `measure.history` does.
     pub fn history(self, history: bool) -> Scenario {
         Scenario { history, ..self }
     }
 
-    /// Chooses the setting to trace, replay or shrink by its number, from 0.
+    /// Selects the setting to trace, replay or shrink by its 0-based number.
     pub fn setting(self, number: u32) -> Scenario {
         Scenario { setting: Some(number), ..self }
     }
 
-    /// Chooses the setting to trace, replay or shrink by its value on an axis.
+    /// Selects the setting to trace, replay or shrink by its value on an axis.
     pub fn setting_with(mut self, axis: &str, value: impl Display) -> Scenario {
         self.points.push((axis.into(), value.to_string()));
         self
     }
 
-    /// The limit for the estimated memory of a run, in bytes; by default 4 GiB.
+    /// Sets the limit on the estimated memory of a run, in bytes. The default is 4 GiB.
     pub fn max_memory(self, bytes: u64) -> Scenario {
         Scenario { max_memory: bytes, ..self }
     }
 
-    /// Sets the host, which controls threads, cancellation and progress reports; by default there is a thread for each
+    /// Sets the host, which controls threads, cancellation and progress reports. The default host uses one thread per
     /// CPU.
     pub fn host(self, host: Arc<dyn Host>) -> Scenario {
         Scenario { host, ..self }
     }
 
-    /// The shell command that applies the subcommand `verb`, such as `run`, to this scenario.
+    /// Returns the shell command that applies the subcommand `verb`, such as `run`, to this scenario.
     pub fn command(&self, verb: &str) -> String {
         self.command_with(verb, "")
     }
@@ -229,13 +298,13 @@ impl Scenario {
         self.source.policies().command(&format!("dynamo-sim {verb}{file}{chaos}{options}{}", assignments(&self.set)))
     }
 
-    /// The name that the results of a file have unless its scenario gives another.
+    /// Returns the name that the results of `file` get unless the scenario sets its own.
     #[cfg(feature = "cli")]
     pub(crate) fn default_name(file: &str) -> String {
         scenario::source::stem_of(file).into()
     }
 
-    /// The name that its results would have, even if the scenario is invalid or its text is cut off.
+    /// Returns the name that the results would get, even if the scenario is invalid or its text is truncated.
     #[cfg(feature = "cli")]
     pub(crate) fn intended_name(&self) -> String {
         use jsonc_parser::tokens::Token;
@@ -261,17 +330,17 @@ impl Scenario {
         self.source.stem().into()
     }
 
-    /// The command-line argument that names this scenario.
+    /// Returns the command-line argument that names this scenario.
     pub(super) fn argument(&self) -> &str {
         if self.source.name() == STANDARD_INPUT { "-" } else { self.source.name() }
     }
 
-    /// Turns a reason into an error about this scenario.
+    /// Creates an [`Error::Input`] that names this scenario's file.
     pub(super) fn error(&self, reason: String) -> Error {
         Error::about(self.source.name())(reason)
     }
 
-    /// The first and the last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
+    /// Returns the first and last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
     pub(super) fn seed_bounds(&self, default_seed: u64) -> Result<Option<(u64, u64)>, Error> {
         match self.seeds {
             Some(Seeds::Count(0)) => Err(self.error("at least one seed is needed".into())),
@@ -304,10 +373,11 @@ impl Scenario {
         Ok((self.affordable(loaded)?, seeds))
     }
 
+    /// Passes `loaded` through, unless the memory estimate of a setting exceeds the limit.
     pub(super) fn affordable(&self, loaded: Loaded) -> Result<Loaded, Error> {
-        match loaded.settings.iter().map(|setting| &setting.needs).max_by_key(|needs| needs.bytes) {
-            Some(most) if most.bytes > self.max_memory => {
-                Err(Error::Memory { bytes: most.bytes, reason: most.refusal(self.max_memory) })
+        match loaded.settings.iter().map(|setting| &setting.needs).max_by_key(|estimate| estimate.bytes) {
+            Some(largest) if largest.bytes > self.max_memory => {
+                Err(Error::Memory { bytes: largest.bytes, reason: largest.refusal(self.max_memory) })
             }
             _ => Ok(loaded),
         }
@@ -324,6 +394,7 @@ impl Scenario {
         Ok(campaign)
     }
 
+    /// Fails if a setting was selected, for operations that always cover all settings.
     pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {
         if self.setting.is_some() || !self.points.is_empty() {
             return Err(self.error("a setting can be chosen only for trace, replay and shrink".into()));

@@ -1,4 +1,4 @@
-//! Selects one run out of the settings and seeds of a scenario.
+//! Selects runs from the settings and seeds of a scenario, for traces, replays, playbacks and shrinking.
 
 use super::{Error, Scenario};
 use crate::campaign::Campaign;
@@ -10,14 +10,14 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::sweep::{AxisValue, axis_called, resolve_axis};
 
-/// The runs of one seed in the chosen settings.
+/// The runs of one seed in the selected settings.
 pub(super) struct Selection {
     pub scenario: Scenario,
     pub campaign: Campaign,
-    /// The indices of the chosen settings; never empty.
+    /// The indices of the selected settings; never empty.
     pub settings: Vec<usize>,
     pub seed: u64,
-    /// The configuration of the first chosen setting's run, which `notices` refers to.
+    /// The configuration of the first selected setting's run, which `notices` refers to.
     pub config: RunConfig,
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the text for a terminal has them"))]
     pub notices: Vec<String>,
@@ -30,37 +30,41 @@ impl Selection {
 }
 
 impl Scenario {
-    /// Selects the runs of the first seed in the chosen settings. Fails if more than `most` settings match.
-    pub(super) fn select(&self, most: usize) -> Result<Selection, Error> {
+    /// Selects the runs of the first seed in the selected settings. Fails if more than `max_settings` settings match.
+    pub(super) fn select(&self, max_settings: usize) -> Result<Selection, Error> {
         let (loaded, seeds) = self.loaded()?;
         let settings = self.chosen_settings(&loaded).map_err(|error| self.error(error.into()))?;
-        if settings.len() > most {
+        if settings.len() > max_settings {
             return Err(self.ambiguous(&loaded.settings, &settings));
         }
         let (seed, _) = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let mut campaign = Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
         campaign.context_hash = self.stored.as_ref().map(|stored| stored.context_hash).unwrap_or_default();
-        let (config, more) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
-        let of_setting = &campaign.loaded.settings[settings[0]].notices;
-        let notices = campaign.loaded.notices.iter().chain(of_setting).chain(&more).cloned().collect();
+        let (config, run_notices) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
+        let setting_notices = &campaign.loaded.settings[settings[0]].notices;
+        let notices = campaign.loaded.notices.iter().chain(setting_notices).chain(&run_notices).cloned().collect();
         Ok(Selection { scenario: self.clone(), campaign, settings, seed, config, notices })
     }
 
-    pub(super) fn ambiguous(&self, all: &[Setting], left: &[usize]) -> Error {
-        Error::SeveralSettings { file: self.source.name().into(), count: left.len(), reason: choices(all, left) }
+    pub(super) fn ambiguous(&self, settings: &[Setting], matching: &[usize]) -> Error {
+        Error::SeveralSettings {
+            file: self.source.name().into(),
+            count: matching.len(),
+            reason: choices(settings, matching),
+        }
     }
 
     pub(super) fn chosen_settings(&self, loaded: &Loaded) -> Result<Vec<usize>, InputError> {
         let settings = &loaded.settings;
         let points = spelled_as_in(loaded, &self.points);
-        let fits = |at: &usize| points.iter().all(|(axis, value)| is_at(&settings[*at], axis, value));
+        let is_match = |index: &usize| points.iter().all(|(axis, value)| is_at(&settings[*index], axis, value));
         if let Some(number) = self.setting {
-            let at = settings.iter().position(|setting| setting.number == number);
+            let index = settings.iter().position(|setting| setting.number == number);
             let last = settings.last().map_or(0, |setting| setting.number);
-            let at =
-                at.ok_or_else(|| InputError::new(format!("no setting {number}")).allowed(format!("0 to {last}")))?;
-            return if fits(&at) {
-                Ok(vec![at])
+            let index =
+                index.ok_or_else(|| InputError::new(format!("no setting {number}")).allowed(format!("0 to {last}")))?;
+            return if is_match(&index) {
+                Ok(vec![index])
             } else {
                 Err(InputError::new(format!("setting {number} does not match --where")))
             };
@@ -76,23 +80,24 @@ impl Scenario {
                 return Err(error.suggest(value, labels.iter().map(String::as_str)));
             }
         }
-        let left: Vec<usize> = (0..settings.len()).filter(fits).collect();
-        if left.is_empty() { Err(InputError::new("no setting matches --where")) } else { Ok(left) }
+        let matching: Vec<usize> = (0..settings.len()).filter(is_match).collect();
+        if matching.is_empty() { Err(InputError::new("no setting matches --where")) } else { Ok(matching) }
     }
 }
 
-/// Names each axis that is given by its path, and normalizes each value in `points` to the spelling that its axis uses. An unknown value is left unchanged.
+/// Resolves axes that are given by path to their names, and normalises each value to the spelling that its axis uses.
+/// An unknown value is left unchanged.
 pub(super) fn spelled_as_in(
     Loaded { base, settings, .. }: &Loaded,
     points: &[(String, String)],
 ) -> Vec<(String, String)> {
-    let mut spelled = Vec::new();
+    let mut normalized = Vec::new();
     for (axis, value) in points {
         let axis = resolve_axis(axis, base);
         let label = label_meant(value, &labels_on(settings, &axis)).unwrap_or(value).clone();
-        spelled.push((axis, label));
+        normalized.push((axis, label));
     }
-    spelled
+    normalized
 }
 
 fn labels_on(settings: &[Setting], axis: &str) -> Vec<String> {
@@ -106,7 +111,7 @@ fn labels_on(settings: &[Setting], axis: &str) -> Vec<String> {
 }
 
 fn is_at(setting: &Setting, axis: &str, value: &str) -> bool {
-    value_on(setting, axis).is_some_and(|at| at.value.label() == value)
+    value_on(setting, axis).is_some_and(|point| point.value.label() == value)
 }
 
 fn value_on<'a>(setting: &'a Setting, axis: &str) -> Option<&'a AxisValue> {

@@ -1,4 +1,4 @@
-//! One point of a sweep, with its metrics.
+//! A single configuration of a sweep, with its metrics.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,12 +12,31 @@ use crate::results::tables::POOLED;
 use crate::scenario::metrics;
 use crate::scenario::sweep::axis_called;
 
-/// One combination of the values of a sweep's axes, with its metrics. It is displayed as `r = 1, w = 2`.
+/// One combination of values on the axes of a sweep, with its metrics. It is displayed as `r = 1, w = 2`.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let sweep = scenario.axis("r", "cluster.replication.r", [1, 3])?.seeds(2).sweep()?;
+///
+/// let setting = &sweep.settings()[1];
+/// assert_eq!(setting.to_string(), "r = 3");
+/// assert_eq!(setting.value("r"), Some("3"));
+/// // Without faults, every read succeeds.
+/// assert_eq!(setting.metric("get.success"), Some(1.0));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
+#[doc(alias = "Configuration")]
 #[derive(Clone)]
 pub struct Setting {
     number: usize,
     values: Vec<(String, String)>,
-    /// The index of each column in `numbers`.
+    /// The index of each column in `metrics`.
     columns: Arc<BTreeMap<String, usize>>,
     numbers: Vec<Option<f64>>,
     guarantees: Vec<PropertyGuarantee>,
@@ -50,29 +69,34 @@ impl Setting {
         settings.collect()
     }
 
-    /// The number of the setting, from 0.
+    /// Returns the 0-based number of the setting.
     pub fn number(&self) -> usize {
         self.number
     }
 
-    /// The name of each sweep axis, with its value in this setting.
+    /// Returns the name of each sweep axis, with its value in this setting.
     pub fn values(&self) -> &[(String, String)] {
         &self.values
     }
 
-    /// The setting's value on a sweep axis.
+    /// Returns the setting's value on a sweep axis, or `None` if there is no such axis.
     pub fn value(&self, axis: &str) -> Option<&str> {
         let axis = axis_called(axis, self.values.iter().map(|(axis, _)| axis.as_str()))?;
         self.values.iter().find(|(name, _)| name == axis).map(|(_, value)| value.as_str())
     }
 
-    /// A metric by its path (`get.latency.p999`) or its column; times are in milliseconds. In a sweep it is the median
-    /// over the seeds. [`Setting::try_metric`] says why a value is missing.
+    /// Returns a metric by its path (`get.latency.p999`) or its column name. Times are in milliseconds. In a sweep, the
+    /// value is the median over the seeds. Use [`Setting::try_metric`] to find out why a value is missing.
     pub fn metric(&self, name: &str) -> Option<f64> {
         self.cell(name, "")
     }
 
-    /// Returns a metric like [`Setting::metric`], but with an error for a misspelled name or a metric without a value.
+    /// Like [`Setting::metric`], but reports why a value is missing.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the name is unknown, if it is a query for part of a run (use
+    /// [`Results::values`](crate::Results::values) for those), or if the metric has too few samples or no data.
     pub fn try_metric(&self, name: &str) -> Result<f64, Error> {
         self.metric(name).ok_or_else(|| match metrics::query(name) {
             Ok(_) if name.contains(' ') => {
@@ -83,19 +107,22 @@ impl Setting {
         })
     }
 
-    /// The confidence interval of the median over the seeds; its level is in `summary.csv`. A single run has none.
+    /// Returns the confidence interval of the median over the seeds, or `None` for a single run. The confidence level
+    /// is in `summary.csv`.
     pub fn interval(&self, name: &str) -> Option<(f64, f64)> {
         self.cell(name, ".low").zip(self.cell(name, ".high"))
     }
 
-    /// A P50, P99 or P99.9 of gets, puts or updates over the operations of all runs of a sweep together, in
-    /// milliseconds. Failed operations rank last, and the value is infinite if the percentile falls among them. Results
-    /// before format 5 have none.
+    /// Returns the P50, P99 or P99.9 latency of gets, puts or updates over all runs of this setting together, in
+    /// milliseconds.
+    ///
+    /// Failed operations rank last, and the value is infinite if the percentile falls among them. Returns `None` for
+    /// results older than format 5.
     pub fn pooled(&self, name: &str) -> Option<f64> {
         self.pooled_cell(name, "")
     }
 
-    /// The 95 % interval of a [`pooled`](Setting::pooled) percentile; `None` with only one run.
+    /// Returns the 95 % interval of a [`pooled`](Setting::pooled) percentile, or `None` if there is only one run.
     pub fn pooled_interval(&self, name: &str) -> Option<(f64, f64)> {
         self.pooled_cell(name, ".low").zip(self.pooled_cell(name, ".high"))
     }
@@ -104,14 +131,14 @@ impl Setting {
         self.cell(&format!("{POOLED}{}", Metric::from_path(name).map_or(name.into(), |metric| metric.column())), suffix)
     }
 
-    /// For each property, whether the setting's configuration guarantees it to clients. The list is empty for results
-    /// before format 5 whose scenario names data files.
+    /// Returns, for each property, whether the setting's configuration guarantees it to clients. The list is empty for
+    /// results older than format 5 whose scenario names data files.
     pub fn guarantees(&self) -> &[PropertyGuarantee] {
         &self.guarantees
     }
 
-    /// Caveats about this setting and its runs. [`Results::notices`](crate::Results::notices) lists the caveats of all
-    /// settings without duplicates.
+    /// Returns caveats about this setting and its runs. [`Results::notices`](crate::Results::notices) lists the caveats
+    /// of all settings without duplicates.
     pub fn notices(&self) -> &[String] {
         &self.notices
     }

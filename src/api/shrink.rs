@@ -18,17 +18,17 @@ use crate::scenario::decode::Decode;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
 
-/// Options of [`Scenario::shrink_with`].
+/// Options for [`Scenario::shrink_with`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ShrinkOptions {
-    /// The property whose violation is to be preserved; by default the first violated expectation. With the
-    /// random faults of `check`, properties come before SLAs.
+    /// The property whose violation must be preserved; by default the first violated expectation. With the random
+    /// faults of `check`, properties take precedence over SLA limits.
     pub property: Option<Property>,
-    /// The largest number of runs that the search may simulate; by default 3 000.
+    /// The maximum number of runs that the search may simulate; by default 3,000.
     pub budget: u64,
-    /// Makes the result a regression test: it keeps the cluster, and expects the property instead of its violation. If the
-    /// scenario is a file, the test that is written extends it.
+    /// Makes the result a regression test, which keeps the cluster and expects the property to hold instead of
+    /// expecting its violation. If the scenario is a file, the written test extends that file.
     pub as_test: bool,
 }
 
@@ -38,21 +38,51 @@ impl Default for ShrinkOptions {
     }
 }
 
-/// With more operations, a diagram is not even tried: tracing all their messages takes many times as long as their run.
+/// The maximum number of operations for which a diagram is attempted. Tracing all messages takes many times as long as
+/// the run itself.
 const TRACED_MAX: usize = 1_000;
 
-/// A small scenario that still fails, and expects that failure.
+/// A small scenario that still fails, and that expects this failure.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// // During a network partition, Bob's first read misses Alice's write.
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2,
+///   "cluster": {
+///     "nodes": ["A", "B", "C"], "ring": { "owners": ["A", "B", "C"] }, "replication": { "r": 1, "w": 1 }
+///   },
+///   "network": { "within_region": "1ms" },
+///   "keys": { "K": { "first": "A", "value": "v0" } },
+///   "script": [
+///     { "at": "0ms", "for": "1s", "cut": [["A", "client:alice"], ["B", "C", "client:bob"]] },
+///     { "at": "10ms", "client": "alice", "put": { "key": "K", "value": "v1", "via": "A" } },
+///     { "at": "50ms", "client": "bob", "get": { "key": "K", "via": "B" } },
+///     { "at": "90ms", "client": "alice", "get": { "key": "K", "via": "A" } }
+///   ],
+///   "expect": [{ "metric": "stale.reads", "equals": 0 }]
+/// }"#)?;
+/// let counterexample = scenario.shrink()?;
+///
+/// // A stale read needs only one put and one get.
+/// assert_eq!(counterexample.size_before().operations, 3);
+/// assert_eq!(counterexample.size().operations, 2);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Counterexample {
     found: ShrinkResult,
     is_test: bool,
     is_interrupted: bool,
-    /// The test as changes to the user's file.
+    /// The regression test, expressed as changes to the user's file.
     extension: Option<RegressionTest>,
-    /// Whether there is such a file.
+    /// Whether there is a user's file for the test to extend.
     has_base: bool,
 }
 
-/// How large a scenario is.
+/// The size of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ScenarioSize {
@@ -62,11 +92,11 @@ pub struct ScenarioSize {
     pub operations: usize,
     /// The number of faults and membership changes.
     pub faults: usize,
-    /// How long clients and faults go on.
+    /// How long clients and faults are active.
     pub duration: Duration,
 }
 
-/// Where [`Scenario::shrink_into`] has written a counterexample.
+/// The files that [`Scenario::shrink_into`] wrote.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CounterexampleFiles {
@@ -77,63 +107,79 @@ pub struct CounterexampleFiles {
 }
 
 impl Scenario {
-    /// Shrinks the failing run of the first seed in the chosen [`setting`](Scenario::setting).
+    /// Shrinks the failing run of the first seed in the selected [`setting`](Scenario::setting). See [`Counterexample`]
+    /// for an example.
     ///
     /// # Errors
-    /// Among other cases, if the run does not fail.
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::SeveralSettings`] if the scenario has several settings and the selection does not narrow them to one.
+    /// - [`Error::Input`] if the run does not fail, or if the selected setting or seed is invalid.
+    /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn shrink(&self) -> Result<Counterexample, Error> {
         self.shrink_with(&ShrinkOptions::default())
     }
 
-    /// Shrinks a failing run, like [`shrink`](Scenario::shrink), with options.
+    /// Like [`shrink`](Scenario::shrink), with options.
+    ///
+    /// # Errors
+    ///
+    /// See [`shrink`](Scenario::shrink).
     pub fn shrink_with(&self, options: &ShrinkOptions) -> Result<Counterexample, Error> {
-        let (found, ()) = self.search(options, |_| Ok(()))?;
-        if found.is_interrupted { Err(Error::interrupted()) } else { Ok(found) }
+        let (counterexample, ()) = self.search(options, |_| Ok(()))?;
+        if counterexample.is_interrupted { Err(Error::interrupted()) } else { Ok(counterexample) }
     }
 
-    /// Shrinks a failing run into a file, by default `NAME-SEED-PROPERTY.json`, with a diagram beside it. If the host
-    /// stops the search, the smallest scenario so far is written, and the host is notified before the error is
-    /// returned.
+    /// Shrinks a failing run into a file, by default `NAME-SEED-PROPERTY.json`, with a diagram beside it.
+    ///
+    /// # Errors
+    ///
+    /// - Any error of [`shrink`](Scenario::shrink). If the host cancels the search, the smallest scenario so far is
+    ///   written and the host is notified before [`Error::Interrupted`] is returned.
+    /// - [`Error::Input`] if `path` ends in `.svg`, or if a file would overwrite finished results or a file that the
+    ///   scenario needs.
+    /// - [`Error::Output`] if a file cannot be written, or exists and `overwrite` is `false`.
     pub fn shrink_into(
         &self,
         options: &ShrinkOptions,
         path: Option<&Path>,
         overwrite: bool,
     ) -> Result<(Counterexample, CounterexampleFiles), Error> {
-        let (found, (path, picture)) = self.search(options, |name| {
+        let (counterexample, (path, diagram_path)) = self.search(options, |name| {
             let path = path.map_or(name.into(), Path::to_path_buf);
             self.refuse_to_replace_a_base(&path, options.as_test)?;
             self.protect_from_rewrite(&path)?;
             may_write(&path, overwrite)?;
-            let picture = path.with_extension("svg");
-            if picture == path {
-                let why = "the scenario needs another file name; this one is used for its diagram";
-                return Err(Error::about(&path.to_string_lossy())(why));
+            let diagram_path = path.with_extension("svg");
+            if diagram_path == path {
+                let reason = "the scenario needs another file name; this one is used for its diagram";
+                return Err(Error::about(&path.to_string_lossy())(reason));
             }
-            self.protect_from(&picture)?;
-            may_write(&picture, overwrite)?;
-            Ok((path, picture))
+            self.protect_from(&diagram_path)?;
+            may_write(&diagram_path, overwrite)?;
+            Ok((path, diagram_path))
         })?;
-        let mut files = match found.test_in(path.parent().unwrap_or(Path::new(""))) {
+        let mut files = match counterexample.test_in(path.parent().unwrap_or(Path::new(""))) {
             Some(text) => vec![NewFile { path: path.clone(), bytes: text.into() }],
-            None => self.derived_files(&path, &found.json()),
+            None => self.derived_files(&path, &counterexample.json()),
         };
-        if found.is_interrupted {
+        if counterexample.is_interrupted {
             write_together(&files).and_then(|()| mark_provisional(&files[0]))?;
-            self.host.say(&format!("{}; written to {}", found.text(), path.display()));
+            self.host.say(&format!("{}; written to {}", counterexample.text(), path.display()));
             return Err(Error::interrupted());
         }
-        let source = Derived { name: path.display().to_string(), text: found.json(), of: self.source.clone() };
+        let source = Derived { name: path.display().to_string(), text: counterexample.json(), of: self.source.clone() };
         let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
-        let svg = match found.found.after.operations {
+        let svg = match counterexample.found.after.operations {
             operations if operations > TRACED_MAX => Err(format!("{operations} operations are too many to draw")),
             _ => (shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default())))
                 .map_err(|error| error.reason()),
         };
-        let diagram = svg.as_ref().map(|_| picture.clone()).map_err(String::clone);
-        files.extend(svg.map(|bytes| NewFile { path: picture, bytes }));
+        let diagram = svg.as_ref().map(|_| diagram_path.clone()).map_err(String::clone);
+        files.extend(svg.map(|bytes| NewFile { path: diagram_path, bytes }));
         write_together(&files)?;
-        Ok((found, CounterexampleFiles { scenario: path, diagram }))
+        Ok((counterexample, CounterexampleFiles { scenario: path, diagram }))
     }
 
     /// Searches for the smallest failing scenario. `prepare` receives the default file name first, so that it can fail
@@ -153,13 +199,13 @@ impl Scenario {
         case.is_test = options.as_test;
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
 
-        let found = self.shrink_on_host(&case, &start, options.budget);
-        let mut found = found.map_err(|reason| self.error(format!("seed {seed}: {reason}")))?;
+        let result = self.shrink_on_host(&case, &start, options.budget);
+        let mut result = result.map_err(|reason| self.error(format!("seed {seed}: {reason}")))?;
         let is_interrupted = host.is_stopped();
-        found.is_smallest &= !is_interrupted;
+        result.is_smallest &= !is_interrupted;
         let has_base = options.as_test && !is_interrupted && self.own_file().is_some();
-        let extension = if has_base { self.test_of_shrunk(selection.setting(), &found.spec) } else { None };
-        Ok((Counterexample { found, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
+        let extension = if has_base { self.test_of_shrunk(selection.setting(), &result.spec) } else { None };
+        Ok((Counterexample { found: result, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
     }
 
     fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
@@ -179,35 +225,36 @@ impl Scenario {
         let host = &*self.host;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
         let threads = host.threads().max(1);
-        let mut judge = |candidates: &[String]| {
-            if host.is_stopped() { Vec::new() } else { judge_by(threads, candidates, |some| host.map(some, verdict)) }
+        let mut evaluate = |candidates: &[String]| {
+            if host.is_stopped() { Vec::new() } else { judge_by(threads, candidates, |batch| host.map(batch, verdict)) }
         };
         let mut progress = |runs: u64, best: &Spec| {
             let (operations, faults) = script::counts(best);
             host.progress(Progress::Shrinking { runs, budget, operations, faults });
         };
-        shrink::shrink(case, start, budget, &mut judge, &mut progress)
+        shrink::shrink(case, start, budget, &mut evaluate, &mut progress)
     }
 }
 
 impl Counterexample {
-    /// The scenario as the text of a file.
+    /// Returns the scenario as the text of a file.
     pub fn json(&self) -> String {
         self.text_of(&self.found.spec)
     }
 
-    /// The counterexample as the text of a scenario that finds its data files in `directory`.
+    /// Returns the counterexample as the text of a scenario that finds its data files in `directory`.
     pub fn json_with_files_in(&self, directory: &Path) -> String {
         self.text_of(&self.found.spec.with_files_in(directory))
     }
 
-    /// The regression test as the text of a file in `directory`, which extends the user's file. `None` if it is no test, or has
-    /// to stand alone as [`json`](Counterexample::json) does.
+    /// Returns the regression test as the text of a file in `directory` that extends the user's file. Returns `None` if
+    /// this is not a test, or if the test must be standalone, as returned by [`json`](Counterexample::json).
     pub fn test_in(&self, directory: &Path) -> Option<String> {
         Some(self.extension.as_ref()?.text_in(directory))
     }
 
-    /// A test that stands alone also has the defaults that most often cause its failure, so that its reader sees what to change.
+    /// Formats `spec` as a file. A standalone test also spells out the defaults that most often cause its failure, so
+    /// that a reader sees what to change.
     fn text_of(&self, spec: &Spec) -> String {
         let mut file = spec.encode();
         if self.is_test {
@@ -226,37 +273,37 @@ impl Counterexample {
         crate::scenario::layout::text(&file)
     }
 
-    /// The property or expectation that the counterexample violates, in words.
+    /// Returns a description of the property or expectation that the counterexample violates.
     pub fn violated(&self) -> &str {
         &self.found.broken
     }
 
-    /// A description of the violation in the counterexample's run.
+    /// Returns a description of the violation in the counterexample's run.
     pub fn example(&self) -> &str {
         &self.found.example
     }
 
-    /// The size of the scenario before shrinking.
+    /// Returns the size of the scenario before shrinking.
     pub fn size_before(&self) -> ScenarioSize {
         size(&self.found.before)
     }
 
-    /// The size of the scenario after shrinking.
+    /// Returns the size of the scenario after shrinking.
     pub fn size(&self) -> ScenarioSize {
         size(&self.found.after)
     }
 
-    /// The number of runs that the search took.
+    /// Returns the number of runs that the search took.
     pub fn run_count(&self) -> u64 {
         self.found.runs
     }
 
-    /// Whether the search ran out of smaller candidates before its budget was spent.
+    /// Returns whether the search ran out of smaller candidates before its budget was spent.
     pub fn is_smallest(&self) -> bool {
         self.found.is_smallest
     }
 
-    /// The summary of the counterexample, as the command line prints it.
+    /// Returns the summary of the counterexample, as the command line prints it.
     pub fn text(&self) -> String {
         let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.found;
         if *after == Size::default() {
@@ -267,16 +314,16 @@ impl Counterexample {
             [size.nodes.to_string(), size.operations.to_string(), size.faults.to_string(), duration_text(size.duration)]
         };
         let sizes = cells(before).into_iter().zip(cells(after));
-        for (what, (before, after)) in ["nodes", "operations", "faults", "duration"].into_iter().zip(sizes) {
-            let _ = writeln!(text, "  {what:<11}{before:>10} -> {after}");
+        for (label, (before, after)) in ["nodes", "operations", "faults", "duration"].into_iter().zip(sizes) {
+            let _ = writeln!(text, "  {label:<11}{before:>10} -> {after}");
         }
         if spec.digest.is_some() && !self.is_interrupted {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
         if self.has_base
-            && let Some(limit) = limits(self.extension.as_ref())
+            && let Some(caveat) = limits(self.extension.as_ref())
         {
-            text += &format!("{limit}\n");
+            text += &format!("{caveat}\n");
         }
         let end = if self.is_interrupted {
             "the smallest so far"

@@ -1,4 +1,5 @@
-//! Tells the limits of a scenario, which hold for its own faults, from the properties that hold for any.
+//! Separates a scenario's SLA limits, which apply only under its own faults, from properties that must hold under any
+//! faults.
 
 use serde_json::Value as Json;
 
@@ -14,12 +15,12 @@ impl Scenario {
         expectations(loaded).map_err(|reason| self.error(reason.to_string()))
     }
 
-    /// The scenario without its limits. It overrides `expect`, so the commands that repeat its runs lack them too.
+    /// Removes the SLA limits. This overrides `expect`, so the commands that repeat the runs omit them too.
     pub(crate) fn without_sla(mut self) -> Result<Scenario, Error> {
-        let written = Draft::read(self.sharing_source(), &self.set)?.to_json();
-        let all = self.expectations_in(&self.loaded()?.0)?;
+        let file = Draft::read(self.sharing_source(), &self.set)?.to_json();
+        let expectations = self.expectations_in(&self.loaded()?.0)?;
         let mut kept = Vec::new();
-        for (index, expectation) in all.iter().enumerate() {
+        for (index, expectation) in expectations.iter().enumerate() {
             if is_sla(expectation) {
                 self.left_out.push(Omission::new(
                     &expectation.text(0),
@@ -27,20 +28,21 @@ impl Scenario {
                     Excuse::User,
                 ));
             } else {
-                kept.push(written["expect"][index].clone());
+                kept.push(file["expect"][index].clone());
             }
         }
-        if kept.len() == all.len() {
+        if kept.len() == expectations.len() {
             return Ok(self);
         }
         Ok(self.overrides([("expect".into(), Json::from(kept).to_string())]))
     }
 
-    /// Whether it expects something, but only of numbers and steps, which no story has.
+    /// Returns whether the scenario has expectations, but only on SLA limits and script steps, which an exhaustive
+    /// check cannot evaluate.
     pub(crate) fn is_beyond_stories(&self) -> Result<bool, Error> {
         let (loaded, _) = self.loaded()?;
-        let all = self.expectations_in(&loaded)?;
+        let expectations = self.expectations_in(&loaded)?;
         let has_step_expectations = loaded.base.script.iter().any(|step| step.expect.is_some());
-        Ok(all.iter().all(is_sla) && (!all.is_empty() || has_step_expectations))
+        Ok(expectations.iter().all(is_sla) && (!expectations.is_empty() || has_step_expectations))
     }
 }

@@ -1,4 +1,5 @@
-//! Repeats some stored runs of a sweep, because a policy may depend on more than the source whose hash results record.
+//! Repeats a sample of a sweep's stored runs, because a policy may depend on more than the source code whose hash the
+//! results record.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use crate::results::reuse::digests;
 /// One in this many runs of a setting is repeated.
 const STRIDE: usize = 50;
 
-/// Stored runs with policies that must come out the same when they are simulated again.
+/// A sample of stored runs that use policies, which must give the same digests when they are simulated again.
 #[derive(Debug)]
 pub struct SpotCheck {
     plan: Plan,
@@ -22,20 +23,20 @@ pub struct SpotCheck {
 }
 
 impl Plan {
-    /// Picks from the runs that a sweep into `destination` would keep. Nothing there is changed. Use it before
-    /// [`begin_sweep`](Plan::begin_sweep), and again before the sweep is finished.
+    /// Samples the stored runs that a sweep into `destination` would keep, without changing the directory. Call this
+    /// before [`begin_sweep`](Plan::begin_sweep), and again before the sweep is finished.
     pub fn spot_check(&self, destination: impl Into<Destination>) -> SpotCheck {
         self.spot_check_of(&destination.into(), None)
     }
 
     pub(super) fn spot_check_of(&self, destination: &Destination, shard: Option<Shard>) -> SpotCheck {
         let campaign = &*self.campaign;
-        let mut picked = BTreeMap::new();
+        let mut sample = BTreeMap::new();
         let settings = campaign.loaded.settings.iter().filter(|setting| !setting.spec.policy_names().is_empty());
         if destination.existing != Existing::Overwrite && settings.clone().next().is_some() {
             let path = destination.path();
-            let wanted = Provenance::of(campaign, shard.map(Shard::pair));
-            let mut stored = digests(&path.join(journal::NAME), campaign, Some(&wanted));
+            let provenance = Provenance::of(campaign, shard.map(Shard::pair));
+            let mut stored = digests(&path.join(journal::NAME), campaign, Some(&provenance));
             if shard.is_none() && self.earlier_runs(destination).is_some() {
                 stored.extend(digests(&path.join(journal::FINISHED), campaign, None));
             }
@@ -43,21 +44,26 @@ impl Plan {
                 let runs = stored.range((setting.number, 0)..=(setting.number, u64::MAX));
                 // State that leaks between runs is detected when a used process repeats the first run, or a fresh
                 // process repeats the last.
-                let first = if picked.is_empty() { runs.clone().next() } else { None };
-                picked.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
+                let first = if sample.is_empty() { runs.clone().next() } else { None };
+                sample.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
             }
         }
-        SpotCheck { plan: self.clone(), digests: picked, force_advice: destination.force_advice.clone() }
+        SpotCheck { plan: self.clone(), digests: sample, force_advice: destination.force_advice.clone() }
     }
 }
 
 impl SpotCheck {
-    /// The runs to simulate again.
+    /// Returns the runs to simulate again.
     pub fn jobs(&self) -> Vec<Job> {
         self.digests.keys().map(|&(setting, seed)| Job { setting: setting as usize, seed }).collect()
     }
 
-    /// Compares a run that a [`Worker`](super::Worker) has simulated with the stored one.
+    /// Compares a run that a [`Worker`](crate::Worker) has simulated with the stored one.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Stored`] if the line is damaged, or is not one of the [`jobs`](SpotCheck::jobs).
+    /// - [`Error::Bug`] if the runs differ: a policy is not deterministic, or something that it uses has changed.
     pub fn verify(&self, run: &str) -> Result<(), Error> {
         let record = Codec::for_campaign(&self.plan.campaign).decode_own(run.as_bytes());
         let record = record.filter(|run| self.digests.contains_key(&(run.kept.setting, run.kept.seed)));
@@ -75,12 +81,12 @@ impl SpotCheck {
             return Ok(());
         }
         let names = Vec::from_iter(self.plan.campaign.loaded.settings[setting as usize].spec.policy_names());
-        let what = format!(
+        let message = format!(
             "is not deterministic, or a library or file that it uses has changed: setting {setting} with seed {seed} gave \
              another run when it was repeated. Take time and random draws from `cx`, and keep no state in libraries. \
              {} discards the stored runs",
             self.force_advice
         );
-        Err(Error::Bug(plugin::failure_message(&names.join("` or `"), &what)))
+        Err(Error::Bug(plugin::failure_message(&names.join("` or `"), &message)))
     }
 }

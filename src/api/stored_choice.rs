@@ -10,7 +10,7 @@ use crate::results::journal;
 use crate::results::merge::MergedRuns;
 use crate::results::reevaluate::{self, LoadError};
 
-/// The options of [`Results::choose`].
+/// Options for [`Results::choose`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ChooseOptions {
@@ -33,11 +33,38 @@ impl ChooseOptions {
 impl Results {
     /// Finds the cheapest setting of this sweep that meets the bounds. Nothing is simulated, and no file changes.
     ///
-    /// The result is in memory, and has the verdicts and the files of a sweep with these bounds over the same runs.
-    /// Its status is that of [`Scenario::choose`].
+    /// The result is in memory, and has the verdicts and files that a sweep with these bounds would have for the same
+    /// runs. Its status follows the rule of [`Scenario::choose`].
     ///
     /// # Errors
-    /// Among other cases, if the runs did not record what a bound needs. The message has the command that records it.
+    ///
+    /// - [`Error::Input`] if there are no bounds, if a bound or the ranking is invalid, if the results are a single
+    ///   run, or if the runs did not record what a bound needs. In the last two cases, the message includes the command
+    ///   to run.
+    /// - [`Error::Scenario`] if the stored scenario is invalid with these bounds, or lacks a data file or policy.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::{ChooseOptions, Fit, Scenario};
+    ///
+    /// let sweep = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "600ms",
+    ///   "cluster": { "nodes": 3, "detector": "perfect", "replication": { "r": 1, "quorum": "strict" } },
+    ///   "network": { "within_region": { "exponential": { "mean": "0.1ms" } } },
+    ///   "clients": [{ "name": "app", "rate": "300/s", "keys": 5, "mix": { "get": 1, "put": 1 } }],
+    ///   "script": [{ "name": "down", "at": "200ms", "for": "200ms", "crash": "n1" }],
+    ///   "sweep": { "seeds": 5, "axes": { "w": [1, 3] } }
+    /// }"#)?.sweep()?;
+    ///
+    /// // One of three replicas is down for a third of the run, so W = 3 fails a third of the puts.
+    /// let choice = sweep.choose(&ChooseOptions::default().require("put.success>85%"))?;
+    /// let answer = choice.answer().expect("a choice has an answer");
+    /// let failing: Vec<usize> = answer.with(Fit::Fails).map(|fit| fit.setting).collect();
+    /// assert_eq!(failing, [1]);
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn choose(&self, options: &ChooseOptions) -> Result<Sweep, Error> {
         let scenario = self.scenario_with_bounds(options)?;
         let mut campaign = scenario.sweep_campaign()?;
@@ -88,7 +115,7 @@ impl Results {
         }
     }
 
-    /// The stored overrides, without earlier bounds if new ones replace them.
+    /// Returns the stored overrides, without the earlier bounds if new ones replace them.
     fn overrides_for(&self, options: &ChooseOptions) -> Vec<(String, String)> {
         let mut overrides = self.manifest.overrides().to_vec();
         if !options.require.is_empty()
@@ -100,7 +127,8 @@ impl Results {
         overrides
     }
 
-    /// Runs are stored by the number of their setting, and another version may have skipped other combinations.
+    /// Returns whether `campaign` has the stored settings. Runs are stored by setting number, and another version may
+    /// have skipped different combinations.
     fn has_settings_of(&self, campaign: &Campaign) -> bool {
         let stored = self.settings().iter().flat_map(|setting| setting.values()).map(|(_, label)| label.clone());
         let planned = campaign.loaded.settings.iter().flat_map(|setting| &setting.values);
@@ -117,7 +145,7 @@ impl Results {
         }
     }
 
-    /// The command that repeats this sweep with the bounds, and with at least `seeds` seeds.
+    /// Returns the command that repeats this sweep with the bounds, and with at least `seeds` seeds.
     fn sweep_command(&self, options: &ChooseOptions, seeds: usize) -> Result<String, Error> {
         let mut arguments = String::new();
         for bound in &options.require {
@@ -131,7 +159,8 @@ impl Results {
         Ok(self.numbers()?.command_for("sweep", self.overrides_for(options), (first, last), &arguments))
     }
 
-    /// The last line of a `choice` from these results, which was saved to `out` if that is given.
+    /// Returns the closing hint for a `choice` made from these results. `out` is where the choice was saved, if
+    /// anywhere.
     #[cfg(feature = "cli")]
     pub(crate) fn step_after_choice(
         &self,

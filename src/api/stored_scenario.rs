@@ -23,7 +23,7 @@ pub(super) struct StoredRuns {
     pub context_hash: ContextHash,
     /// The reasons why a replay may differ from the stored run.
     pub caveats: Vec<String>,
-    /// What to do if a replay differs.
+    /// Advice on how to reproduce the stored runs if a replay differs.
     #[cfg(feature = "cli")]
     pub remedy: Option<String>,
     #[cfg(feature = "cli")]
@@ -31,37 +31,56 @@ pub(super) struct StoredRuns {
 }
 
 impl StoredRuns {
-    /// The seeds that a setting was run with, in order.
+    /// Returns the seeds that a setting was run with, in order.
     pub fn seeds(&self, setting: u32) -> impl Iterator<Item = u64> {
         self.digests.range((setting, 0)..=(setting, u64::MAX)).map(|((_, seed), _)| *seed)
     }
 }
 
 impl Results {
-    /// The scenario of these results, with their seeds, overrides and data files. Its [`replay`](Scenario::replay) is
-    /// compared with the stored run. Results hold no code, so they need the `policies` that their scenario names.
+    /// Restores the scenario of these results, with their seeds, overrides and data files.
+    ///
+    /// Its [`replay`](Scenario::replay) is compared with the stored run. Results contain no code, so the caller must
+    /// supply the `policies` that the scenario names.
     ///
     /// # Errors
-    /// Among other cases, if a data file is missing or has changed. The message says where to put it.
+    ///
+    /// - [`Error::Scenario`] if a policy is missing, or if a data file is missing or has changed. The message says
+    ///   where to put the file.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use dynamo_sim::{Policies, Scenario};
+    ///
+    /// let run = Scenario::from_text(r#"{
+    ///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+    /// }"#)?.seed(7).run()?;
+    ///
+    /// let replay = run.scenario(&Policies::default())?.replay()?;
+    /// assert_eq!(replay.stored_digest(), Some(replay.digest()));
+    /// # Ok::<(), dynamo_sim::Error>(())
+    /// ```
     pub fn scenario(&self, policies: &Policies) -> Result<Scenario, Error> {
         let source = StoredSource::from_results(self)?;
-        let origin = self.manifest.provenance();
-        let (first, last) = origin.header.seeds;
-        let restored = |source: &StoredSource| {
+        let provenance = self.manifest.provenance();
+        let (first, last) = provenance.header.seeds;
+        let restore = |source: &StoredSource| {
             let scenario = Scenario::from_source(source.clone()).policies(policies);
             scenario.overrides(self.manifest.overrides().to_vec()).seeds(first..=last)
         };
         // The caller sets its memory limit later.
         let load = |scenario: &Scenario| scenario.clone().max_memory(u64::MAX).loaded().map(|(loaded, _)| loaded);
         let hash = u128::from_str_radix(&self.manifest.scenario_hash, 16).unwrap_or_default();
-        let mut scenario = restored(&source);
+        let mut scenario = restore(&source);
         let loaded = load(&scenario)?;
         let mut caveats = self.changed_code(&loaded);
-        // The manifest does not record `--chaos`, but its hash covers the drawn faults. The built-in profile also draws
-        // settings.
+        // The manifest does not record `--chaos`, but its hash covers the random faults. The built-in profile also
+        // randomises the configuration.
         if !loaded.has_hash(hash) {
             let profile = source.clone().named(swarm::BUILT_IN);
-            let mut with_chaos = [source, profile].into_iter().map(|source| restored(&source).chaos(true));
+            let mut with_chaos = [source, profile].into_iter().map(|source| restore(&source).chaos(true));
             match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
                 None => caveats.push(
@@ -73,7 +92,7 @@ impl Results {
         }
         let stored = StoredRuns {
             digests: self.digests_by_run()?,
-            context_hash: origin.build().context_hash(),
+            context_hash: provenance.build().context_hash(),
             caveats,
             #[cfg(feature = "cli")]
             remedy: self.remedy(&loaded),
@@ -83,7 +102,7 @@ impl Results {
         Ok(Scenario { stored: Some(Arc::new(stored)), ..scenario })
     }
 
-    /// A sentence for the program and for each policy that has changed since the results were made.
+    /// Returns a caveat for the build and for each policy that has changed since the results were written.
     fn changed_code(&self, loaded: &Loaded) -> Vec<String> {
         let stored = self.manifest.provenance().build();
         let current = Build::current();
@@ -101,7 +120,7 @@ impl Results {
         self.manifest.policies.iter().filter(|(_, hash)| !is_known(hash)).map(|(name, _)| name).collect()
     }
 
-    /// How to get the stored runs again, if other code has made them.
+    /// Returns advice on reproducing the stored runs, if different code produced them.
     #[cfg(feature = "cli")]
     fn remedy(&self, loaded: &Loaded) -> Option<String> {
         let build = self.manifest.provenance().build();
@@ -137,12 +156,12 @@ impl Results {
 
     pub(super) fn digests_by_run(&self) -> Result<BTreeMap<(u32, u64), Option<u128>>, Error> {
         let digest = |text: &str| u128::from_str_radix(text, 16).ok();
-        let of_row = |row: Row<'_>| {
+        let parse_row = |row: Row<'_>| {
             Some(((row.text("setting").parse().ok()?, row.text("seed").parse().ok()?), digest(row.text("digest"))))
         };
         Ok(match self.tables()? {
             Tables::Run(run) => [((0, run.values.seed), digest(&run.values.digest))].into(),
-            Tables::Sweep(sweep) => sweep.runs.rows().filter_map(of_row).collect(),
+            Tables::Sweep(sweep) => sweep.runs.rows().filter_map(parse_row).collect(),
         })
     }
 }

@@ -1,5 +1,5 @@
-//! The scenario and the data files of stored results. A stored scenario may name any path on the reader's machine, so
-//! a file is used only if it has the stored hash or, where none was stored, lies among the results.
+//! Supplies the scenario and data files of stored results. A stored scenario may name any path on the reader's machine,
+//! so a file is used only if it has the stored hash or, where no hash was stored, lies inside the result directory.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -23,7 +23,7 @@ pub(super) struct StoredSource {
     hashes: DataHashes,
     /// The data files of results in memory.
     copies: Arc<BTreeMap<String, Vec<u8>>>,
-    /// The program that simulated the runs. A later one may have merged its shards.
+    /// The build that simulated the runs. A later build may have merged its shards.
     build: Build,
 }
 
@@ -34,7 +34,8 @@ impl StoredSource {
         let mut copies = BTreeMap::new();
         for (file, hash) in &hashes {
             let copy = data_copies::name(file, hash);
-            // A copy on disk is verified by the hash of its text, which git's conversion of line ends does not change.
+            // A copy on disk is verified by the hash of its text, which is unaffected by git's conversion of line
+            // endings.
             if results.path().is_none() && results.file_names().any(|name| name == copy) {
                 copies.insert(file.clone(), results.file(&copy)?);
             }
@@ -61,7 +62,7 @@ impl StoredSource {
         StoredSource { name: name.into(), ..self }
     }
 
-    /// The path at which the copy of a data file is expected.
+    /// Returns the path at which the copy of a data file is expected.
     fn path_of_copy(&self, file: &str) -> PathBuf {
         let hash = self.hashes.get(file).cloned().unwrap_or_else(|| format!("{:032x}", identity::of_data(file)));
         self.directory.join(data_copies::name(file, &hash))
@@ -82,7 +83,7 @@ impl StoredSource {
     }
 }
 
-/// The hash of a data file as manifests have it; `None` if the file is no text.
+/// Returns the hash of a data file as manifests record it, or `None` if the file is not text.
 pub(super) fn hash_of(bytes: &[u8]) -> Option<String> {
     let decoded = text::decode(bytes.to_vec(), Scenario::MAX_BYTES).ok()?;
     Some(format!("{:032x}", identity::of_data(&decoded.text)))
@@ -113,9 +114,10 @@ impl Source for StoredSource {
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let copy = self.path_of_copy(name);
-        let as_written =
+        let at_original_path =
             || (!self.is_own_file(name)).then(|| self.read_if_trusted(name, &self.directory.join(name)))?;
-        let found = self.copies.get(name).cloned().or_else(|| self.read_if_trusted(name, &copy)).or_else(as_written);
+        let found =
+            self.copies.get(name).cloned().or_else(|| self.read_if_trusted(name, &copy)).or_else(at_original_path);
         found.ok_or_else(|| match (copy.symlink_metadata(), copy.display()) {
             (Ok(_), copy) => format!("{copy} is not the {name} that these results were made with"),
             (Err(_), copy) => format!(

@@ -1,4 +1,5 @@
-//! Tries every small story on a scenario's cluster, and finds the fewest faults that violate each property.
+//! The exhaustive check, which runs every small execution on a scenario's cluster to find the fewest faults that
+//! violate each property.
 
 use super::host::Abort;
 use super::{Error, Progress, Scenario, Status};
@@ -12,13 +13,13 @@ use crate::view::ci;
 use crate::view::stories::Report;
 pub use crate::view::stories::StoryFinding;
 
-/// Options of [`Scenario::check_exhaustively_with`].
+/// Options for [`Scenario::check_exhaustively_with`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ExhaustiveOptions {
-    /// The most faults in a story; by default 3.
+    /// The maximum number of faults in an execution; by default 3.
     pub faults: u32,
-    /// The most stories in each setting; by default 200 000. A search that needs more is inconclusive.
+    /// The maximum number of executions per setting; by default 200,000. A search that needs more is inconclusive.
     pub budget: u64,
     /// Ends the search once this many findings fail the check. The unfinished findings are inconclusive.
     pub fail_fast: Option<u64>,
@@ -30,19 +31,53 @@ impl Default for ExhaustiveOptions {
     }
 }
 
-/// The result of trying every small story.
+/// The result of running every small execution. Names in this API call such an execution a *story*.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{ExhaustiveOptions, Scenario};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "10s", "chaos": ["wipe"],
+///   "cluster": { "nodes": 3, "replication": { "n": 2, "r": 2, "w": 2, "quorum": "strict" } },
+///   "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+///   "expect": ["no_lost_acknowledged_writes"]
+/// }"#)?;
+/// let mut options = ExhaustiveOptions::default();
+/// options.faults = 2;
+/// let check = scenario.check_exhaustively_with(&options)?;
+///
+/// // A write on two replicas is lost only if both disks are wiped.
+/// assert_eq!(check.findings()[0].faults, Some(2));
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
+#[doc(alias = "ModelCheck")]
 pub struct ExhaustiveCheck {
     pub(super) scenario: Scenario,
     pub(crate) report: Report,
 }
 
 impl Scenario {
-    /// Tries every story of a few operations on one key with up to three faults, of the kinds that `chaos` has on.
+    /// Runs every execution of a few operations on one key with up to three faults, of the kinds that the scenario's
+    /// `chaos` enables. See [`ExhaustiveCheck`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Input`] if the scenario is the built-in profile, if seeds or a setting were selected, or if no
+    ///   executions can be built for a setting.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    /// - [`Error::Bug`] if the simulator or a policy panics.
     pub fn check_exhaustively(&self) -> Result<ExhaustiveCheck, Error> {
         self.check_exhaustively_with(&ExhaustiveOptions::default())
     }
 
-    /// Tries every small story, like [`check_exhaustively`](Scenario::check_exhaustively), with options.
+    /// Like [`check_exhaustively`](Scenario::check_exhaustively), with options.
+    ///
+    /// # Errors
+    ///
+    /// See [`check_exhaustively`](Scenario::check_exhaustively).
     pub fn check_exhaustively_with(&self, options: &ExhaustiveOptions) -> Result<ExhaustiveCheck, Error> {
         let check = self.check_exhaustively_until_stopped(options)?;
         if check.report.is_interrupted {
@@ -52,7 +87,7 @@ impl Scenario {
         Ok(check)
     }
 
-    /// If the host stops it, the result has the numbers of faults and the settings that were finished.
+    /// Runs the search. If the host cancels it, the result covers the fault counts and settings that were completed.
     pub(crate) fn check_exhaustively_until_stopped(
         &self,
         options: &ExhaustiveOptions,
@@ -68,29 +103,29 @@ impl Scenario {
         let limits = Limits { faults: options.faults, stories: options.budget };
         let draft = swarm.undrawn()?;
         let campaign =
-            Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|why| self.error(why))?;
+            Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|reason| self.error(reason))?;
         let mut report = Report::new(&campaign.loaded, limits);
-        let failures_max = options.fail_fast.unwrap_or(u64::MAX).max(1);
+        let max_failures = options.fail_fast.unwrap_or(u64::MAX).max(1);
         let mut drafts = draft.combinations();
         for setting in &campaign.loaded.settings {
             let (_, draft) =
                 drafts.find(|(values, _)| *values == labels(&setting.values)).expect("settings keep their order");
             let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
-                .map_err(|why| self.error(why.into()))?;
-            let place = (setting.number as usize, campaign.loaded.settings.len());
+                .map_err(|reason| self.error(reason.into()))?;
+            let position = (setting.number as usize, campaign.loaded.settings.len());
             let announce = |goal: &Goal, faults: u32| {
                 self.host.progress(Progress::Counterexample { line: &report.announcement(setting, goal, faults) });
             };
             let mut search = Search::new(&scope, limits);
-            search.failures_left = failures_max.saturating_sub(report.failure_count());
+            search.failures_left = max_failures.saturating_sub(report.failure_count());
             search.on_failure = &announce;
-            let searched = self.search_stories(search, limits, place)?;
-            report.add(setting, &scope, searched).map_err(|why| self.error(why.into()))?;
+            let outcome = self.search_stories(search, limits, position)?;
+            report.add(setting, &scope, outcome).map_err(|reason| self.error(reason.into()))?;
         }
 
-        // The properties that `check` adds are one expectation, after those of the file.
-        let written_count = campaign.expectations.len() - usize::from(swarm.has_added_properties());
-        report.finish(&campaign.loaded, &campaign.expectations[..written_count]);
+        // The properties that `check` adds form one expectation, which follows those of the file.
+        let file_expectation_count = campaign.expectations.len() - usize::from(swarm.has_added_properties());
+        report.finish(&campaign.loaded, &campaign.expectations[..file_expectation_count]);
         Ok(ExhaustiveCheck { scenario: self.clone(), report })
     }
 
@@ -102,61 +137,61 @@ impl Scenario {
     ) -> Result<Searched, Error> {
         let host = &*self.host;
         let panic = std::cell::Cell::new(None);
-        let searched = search.run(&|jobs, play, (done, faults)| {
+        let outcome = search.run(&|jobs, simulate, (done, faults)| {
             host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.stories });
-            let played: Result<Vec<Result<_, InputError>>, Abort> =
-                host.map(jobs, |job| host.guarded(|| play(job))).into_iter().collect();
-            played.map_err(|abort| panic.set(if let Abort::Panic(why) = abort { Some(why) } else { None })).ok()
+            let results: Result<Vec<Result<_, InputError>>, Abort> =
+                host.map(jobs, |job| host.guarded(|| simulate(job))).into_iter().collect();
+            results.map_err(|abort| panic.set(if let Abort::Panic(reason) = abort { Some(reason) } else { None })).ok()
         });
         match panic.take() {
-            Some(why) => Err(Error::from_panic(&why)),
-            None => searched.map_err(|why| self.error(why.into())),
+            Some(reason) => Err(Error::from_panic(&reason)),
+            None => outcome.map_err(|reason| self.error(reason.into())),
         }
     }
 }
 
 impl ExhaustiveCheck {
-    /// The overall verdict.
+    /// Returns the overall verdict.
     pub fn status(&self) -> Status {
         self.report.status()
     }
 
-    /// What the stories say about each property in each setting.
+    /// Returns the finding for each property in each setting.
     pub fn findings(&self) -> &[StoryFinding] {
         &self.report.findings
     }
 
-    /// What to know about the scenario before believing the result.
+    /// Returns caveats about the scenario that affect how far the result can be trusted.
     pub fn notices(&self) -> &[String] {
         &self.report.notices
     }
 
-    /// The number of stories that were run.
+    /// Returns the number of executions that were run.
     pub fn story_count(&self) -> u64 {
         self.report.stories
     }
 
-    /// The summary that the command line prints: the verdict, the fewest faults, and the first violating stories.
+    /// Returns the summary that the command line prints: the verdict, the fewest faults, and the first counterexamples.
     pub fn text(&self) -> String {
         self.report.text(false)
     }
 
-    /// The summary with every violating story, as `--details` prints it.
+    /// Returns the summary with every counterexample, as `--details` prints it.
     pub fn details(&self) -> String {
         self.report.text(true)
     }
 
-    /// The whole result as JSON.
+    /// Returns the whole result as JSON.
     pub fn json(&self) -> String {
         pretty(&self.report.json())
     }
 
-    /// JUnit XML for CI systems, with a test case for each property in each setting.
+    /// Returns a JUnit XML report for CI systems, with a test case for each property in each setting.
     pub fn junit(&self) -> String {
         ci::stories::suite(&self.report).xml()
     }
 
-    /// Markdown for a pull request, with the verdict first.
+    /// Returns a Markdown report for a pull request, with the verdict first.
     pub fn markdown(&self) -> String {
         ci::stories::markdown(&self.report)
     }

@@ -1,4 +1,4 @@
-//! Writes the stories of an exhaustive check as scenarios, or as regression tests.
+//! Writes the counterexamples of an exhaustive check as scenarios or as regression tests.
 
 use std::path::{Path, PathBuf};
 
@@ -21,21 +21,29 @@ enum Purpose {
 
 /// The files of one finding.
 struct StoryFiles {
-    /// The scenario, and then the copies of its data files.
+    /// The scenario, followed by the copies of its data files.
     files: Vec<NewFile>,
     notice: Option<String>,
 }
 
 impl ExhaustiveCheck {
-    /// Writes each violating story into a directory, as `NAME-PROPERTY.json`, and replaces earlier stories of these
-    /// names. The reports then have the commands that repeat the stories.
+    /// Writes each counterexample to `directory` as `NAME-PROPERTY.json`, replacing earlier counterexamples of that
+    /// name, and returns the paths. Afterwards, the reports include the commands that repeat them.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Output`] if the directory or a file cannot be written.
     pub fn write_stories(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
         self.write(directory.as_ref(), Purpose::Story)
     }
 
-    /// Like [`write_stories`](ExhaustiveCheck::write_stories), but writes only the stories that fail the check, as regression
-    /// tests. If the scenario is a file, they extend it. No file is replaced: a test that differs from the file of its
-    /// name becomes `NAME-PROPERTY-2.json`, and so on.
+    /// Like [`write_stories`](ExhaustiveCheck::write_stories), but writes only the counterexamples that fail the check,
+    /// as regression tests. If the scenario is a file, they extend it. No file is replaced: a test that differs from
+    /// the existing file of its name becomes `NAME-PROPERTY-2.json`, and so on.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Output`] if the directory or a file cannot be written.
     pub fn write_tests(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
         if self.scenario.is_regression_test() {
             self.report.notices.push("no test is written, since the scenario is a regression test itself".into());
@@ -46,18 +54,18 @@ impl ExhaustiveCheck {
 
     fn write(&mut self, directory: &Path, purpose: Purpose) -> Result<Vec<PathBuf>, Error> {
         let mut new_files: Vec<NewFile> = Vec::new();
-        let mut placed = Vec::new();
+        let mut outputs = Vec::new();
         for (index, finding) in self.report.findings.iter().enumerate() {
             let Some(StoryFiles { mut files, notice }) = self.files_of(finding, directory, purpose) else { continue };
-            let story = files.remove(0);
-            let path = self.free_path(&story, purpose, &new_files);
-            if !has_text(&path, &story.bytes) {
-                files.push(NewFile { path: path.clone(), ..story });
+            let scenario_file = files.remove(0);
+            let path = self.free_path(&scenario_file, purpose, &new_files);
+            if !has_text(&path, &scenario_file.bytes) {
+                files.push(NewFile { path: path.clone(), ..scenario_file });
             }
-            // Stories share the copies of their data files.
+            // Counterexamples share the copies of their data files.
             files.retain(|file| new_files.iter().all(|other| other.path != file.path));
             new_files.extend(files);
-            placed.push((index, path, notice));
+            outputs.push((index, path, notice));
         }
 
         if !new_files.is_empty() {
@@ -66,7 +74,7 @@ impl ExhaustiveCheck {
         }
 
         let mut paths = Vec::new();
-        for (index, path, notice) in placed {
+        for (index, path, notice) in outputs {
             let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
             self.report.findings[index].command = Some(self.scenario.source.policies().command(&command));
             let StoryFinding { status, faults, .. } = self.report.findings[index];
@@ -81,28 +89,28 @@ impl ExhaustiveCheck {
         Ok(paths)
     }
 
-    /// The files under their usual names; `None` if the finding gets none.
+    /// Returns a finding's files under their default names, or `None` if it gets no files.
     fn files_of(&self, finding: &StoryFinding, directory: &Path, purpose: Purpose) -> Option<StoryFiles> {
         let scenario = &self.scenario;
         let path = directory.join(&finding.file_name);
-        let story = finding.story.as_ref()?;
+        let counterexample = finding.story.as_ref()?;
         if purpose == Purpose::Story {
-            return Some(StoryFiles { files: scenario.derived_files(&path, story), notice: None });
+            return Some(StoryFiles { files: scenario.derived_files(&path, counterexample), notice: None });
         }
         if finding.status != Status::Violated {
             return None;
         }
 
-        let story = match &finding.with_control {
+        let counterexample = match &finding.with_control {
             Some(with_control) if scenario.is_violated(with_control) => with_control,
-            Some(_) | None => story,
+            Some(_) | None => counterexample,
         };
-        let test = scenario.test_of_story(story, &finding.client_groups);
+        let test = scenario.test_of_story(counterexample, &finding.client_groups);
         let notice = if scenario.own_file().is_some() { limits(test.as_ref()) } else { None };
         let files = match test {
             Some(test) => vec![NewFile { path, bytes: test.text_in(directory).into() }],
             None => {
-                let mut file = serde_json::from_str(story).ok()?;
+                let mut file = serde_json::from_str(counterexample).ok()?;
                 mark_as_test(&mut file);
                 scenario.derived_files(&path, &layout::text(&file))
             }
@@ -110,31 +118,32 @@ impl ExhaustiveCheck {
         Some(StoryFiles { files, notice })
     }
 
-    /// The first of `NAME.json`, `NAME-2.json`, … at which the story destroys nothing.
-    fn free_path(&self, story: &NewFile, purpose: Purpose, taken: &[NewFile]) -> PathBuf {
+    /// Returns the first of `NAME.json`, `NAME-2.json`, … that can be written without destroying anything.
+    fn free_path(&self, file: &NewFile, purpose: Purpose, taken: &[NewFile]) -> PathBuf {
         let is_free = |path: &PathBuf| {
             if let Some(other) = taken.iter().find(|other| other.path == *path) {
-                return other.bytes == story.bytes;
+                return other.bytes == file.bytes;
             }
-            if !path.exists() || has_text(path, &story.bytes) {
+            if !path.exists() || has_text(path, &file.bytes) {
                 return true;
             }
             purpose == Purpose::Story && is_plain_story(path) && self.scenario.protect_from(path).is_ok()
         };
-        let stem = story.path.file_stem().unwrap_or_default().to_string_lossy();
-        let mut paths = numbered_names(&stem).map(|name| story.path.with_file_name(format!("{name}.json")));
+        let stem = file.path.file_stem().unwrap_or_default().to_string_lossy();
+        let mut paths = numbered_names(&stem).map(|name| file.path.with_file_name(format!("{name}.json")));
         paths.find(is_free).expect("the names do not end")
     }
 }
 
-/// Whether a file has this text, whichever line ends git has given it.
+/// Returns whether a file contains `text`, ignoring any line endings that git has converted.
 fn has_text(path: &Path, text: &[u8]) -> bool {
     let Ok(mut bytes) = untrusted::read(path, Scenario::MAX_BYTES) else { return false };
     bytes.retain(|byte| *byte != b'\r');
     bytes == text
 }
 
-/// Whether a file is the story of an earlier check, and neither a regression test nor a scenario of the user.
+/// Returns whether a file is a counterexample from an earlier check, rather than a regression test or a user's
+/// scenario.
 fn is_plain_story(path: &Path) -> bool {
     let bytes = untrusted::read(path, Scenario::MAX_BYTES).unwrap_or_default();
     let file: Json = serde_json::from_slice(&bytes).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The commands that the command line suggests for stored results.
+//! The follow-up commands that the command line suggests for stored results.
 
 use std::path::Path;
 
@@ -9,18 +9,18 @@ use crate::results::command::{assignments, quoted, replay};
 use crate::results::outcomes::OPERATIONS_MIN;
 use crate::results::summary::Summary;
 
-/// The width of a screen in a pipe.
+/// The line width of piped output.
 const LINE_MAX: usize = 100;
 
-/// The operations that a P99 needs.
+/// The number of operations that a P99 needs.
 const TAIL_HINT_OPERATIONS: u64 = 1_000;
 
 impl Results {
-    /// The command to go on with. The details have one for each of the first violating runs, too.
+    /// Returns the suggested next commands. With details, there is also one for each of the first violating runs.
     pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
-        let repeats = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
-        let all = repeats.chain([self.usual_next_step(policies)]);
-        let mut lines: Vec<_> = all.take(if has_details { usize::MAX } else { 1 }).collect();
+        let replays = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
+        let steps = replays.chain([self.usual_next_step(policies)]);
+        let mut lines: Vec<_> = steps.take(if has_details { usize::MAX } else { 1 }).collect();
         lines.extend(self.way_to_the_topics());
         if let Summary::Run(run) = &self.summary
             && run.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN)
@@ -45,11 +45,12 @@ impl Results {
         Some(format!("Tail: {verb} again with --show tail to see where the slowest requests spent their time"))
     }
 
-    /// The command that shows the mechanisms of a sweep with a load, unless it has been told what to show.
+    /// Suggests the command that shows the mechanisms of a sweep with a load, unless the user already chose metrics to
+    /// show.
     fn way_to_the_topics(&self) -> Option<String> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
-        let has_own_numbers = sweep.columns.iter().any(|column| column.asked);
-        if has_own_numbers || sweep.is_script() || sweep.has_cases() || self.manifest.is_choice() {
+        let has_requested_metrics = sweep.columns.iter().any(|column| column.asked);
+        if has_requested_metrics || sweep.is_script() || sweep.has_cases() || self.manifest.is_choice() {
             return None;
         }
         let (first, others) = sweep.topics.split_first()?;
@@ -63,7 +64,7 @@ impl Results {
         Some(line)
     }
 
-    /// The risks of a scenario that has nothing to run, because it is one for `nines`.
+    /// Estimates the nines of a scenario that has nothing to run because it was written for `nines`.
     pub(crate) fn nines_in_place_of_runs(&self, policies: &Policies) -> Option<Nines> {
         let notices = match &self.summary {
             Summary::Run(run) => run.typed_notices(),
@@ -79,7 +80,7 @@ impl Results {
         (is_for_nines && !has_more).then(|| self.scenario(policies).ok()?.nines().ok())?
     }
 
-    /// The commands that repeat the first violating runs of a stored sweep.
+    /// Returns the commands that repeat the first violating runs of a stored sweep.
     pub(super) fn repeats_of_violations(&self) -> Vec<String> {
         let (Summary::Sweep(sweep), Some(path)) = (&self.summary, self.path()) else { return Vec::new() };
         if self.manifest.is_choice() {
@@ -108,8 +109,8 @@ impl Results {
         }
     }
 
-    /// A note on the options of these results that `given`, a scenario read from their `scenario.json`, does not
-    /// reproduce.
+    /// Returns a note on the options and data files of these results that are missing from `given`, a scenario read
+    /// from their `scenario.json`.
     pub(crate) fn left_out_by(&self, given: &Scenario) -> Option<String> {
         let policies = given.sharing_source().policies();
         let unset = self
@@ -129,23 +130,24 @@ impl Results {
         }
         let data = self.manifest.data.iter().flatten().flat_map(|files| files.keys());
         let missing = data.filter(|file| given.sharing_source().file(file).is_err()).map(String::as_str);
-        let all: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
-        if all.is_empty() {
+        let omitted: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
+        if omitted.is_empty() {
             return None;
         }
 
-        let all = all.join(" and ");
+        let omitted = omitted.join(" and ");
         let command = self.replay_command(&policies);
-        Some(format!("this file alone leaves out {all}; `{command}` repeats a stored run"))
+        Some(format!("this file alone leaves out {omitted}; `{command}` repeats a stored run"))
     }
 
     fn replay_command(&self, policies: &Policies) -> String {
         policies.command(&format!("dynamo-sim replay {}", self.argument()))
     }
 
+    /// Returns the command-line argument that names these results.
     fn argument(&self) -> String {
         let path = self.path().unwrap_or(Path::new("")).to_string_lossy();
-        // The bare name would mean the example.
+        // The bare name would refer to the built-in example.
         if Scenario::example(&path).is_ok() { format!("./{path}") } else { quoted(&path) }
     }
 }

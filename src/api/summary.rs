@@ -11,6 +11,11 @@ use crate::results::summary::{SUMMARY, Summary};
 impl Results {
     /// Opens a directory like [`open`](Results::open), but loads its tables only when they are needed, since they may
     /// be larger than memory. Results of an earlier format need them immediately.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] under the conditions of [`open`](Results::open). A damaged table may be reported only
+    /// when it is first needed.
     pub fn open_lazily(path: impl AsRef<Path>) -> Result<Results, Error> {
         let stored = StoredResults::read(path.as_ref())?;
         if stored.declared.needs_upgrade() || stored.declared.shard.is_some() {
@@ -19,7 +24,12 @@ impl Results {
         Results::written(path.as_ref())
     }
 
-    /// `summary.json` in the current format. What an earlier format lacks is computed from its other files.
+    /// Returns `summary.json` in the current format. Values that an earlier format lacks are computed from its other
+    /// files.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Stored`] if the file is missing or has changed.
     pub fn summary_json(&self) -> Result<Vec<u8>, Error> {
         if !self.manifest.needs_upgrade() {
             return self.file(SUMMARY);

@@ -1,4 +1,4 @@
-//! All settings of a scenario with all seeds: in memory, in a directory, or in shards that are merged.
+//! Runs all settings of a scenario with all seeds: in memory, into a directory, or in shards that are merged later.
 
 use std::fmt;
 use std::ops::Deref;
@@ -22,20 +22,55 @@ use crate::results::{journal, sweep, untrusted};
 use crate::scenario::examples;
 use crate::scenario::switches::WithResettingSwitches;
 
-/// A finished sweep. It dereferences to its [`Results`].
+/// A finished sweep. Dereferences to its [`Results`].
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::Scenario;
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let sweep = scenario.axis("w", "cluster.replication.w", [1, 3])?.seeds(3).sweep()?;
+///
+/// assert_eq!(sweep.settings().len(), 2);
+/// assert_eq!(sweep.digests().len(), 2 * 3);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Sweep {
     pub(super) results: Results,
     pub(super) reused: usize,
 }
 
-/// One of several equal parts of a sweep; it is written `2/4`.
+/// One of several equal parts of a sweep, written as `2/4`.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Coverage, Scenario, Shard};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let plan = scenario.seeds(4).validate()?;
+///
+/// let directory = tempfile::tempdir()?;
+/// let shards = ["first", "second"].map(|name| directory.path().join(name));
+/// assert_eq!(plan.shard_into(Shard::new(1, 2)?, &shards[0])?.runs, 2);
+/// assert_eq!(plan.shard_into(Shard::new(2, 2)?, &shards[1])?.runs, 2);
+///
+/// let sweep = plan.merge(&shards, Coverage::Complete, directory.path().join("merged"))?;
+/// assert_eq!(sweep.digests().len(), 4);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shard {
     number: u32,
     of: u32,
 }
 
-/// A complete shard. Expectations are judged when all shards are [merged](Plan::merge).
+/// The outcome of a complete shard. Expectations are evaluated when the shards are [merged](Plan::merge).
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ShardResult {
@@ -48,19 +83,30 @@ pub struct ShardResult {
 }
 
 impl Scenario {
-    /// Simulates all settings with all seeds, in memory. [`Plan::sweep_into`] suits sweeps that are long or large.
+    /// Simulates all settings with all seeds in memory. Use [`Plan::sweep_into`] for long or large sweeps. See
+    /// [`Sweep`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error of [`validate`](Scenario::validate) or [`Plan::sweep`].
     pub fn sweep(&self) -> Result<Sweep, Error> {
         self.validate()?.sweep()
     }
 }
 
 impl Plan {
-    /// Simulates all settings with all seeds in memory, like [`Scenario::sweep`].
+    /// Simulates all settings with all seeds in memory, like [`Scenario::sweep`]. A panic in a run is not an error; it
+    /// makes the status [`Status::Failed`].
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if a run cannot be configured.
+    /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn sweep(&self) -> Result<Sweep, Error> {
         self.sweep_of(None, false)
     }
 
-    /// Simulates `only` these runs in memory, or else all that are needed.
+    /// Simulates the runs in `only` in memory, or all required runs if it is `None`.
     pub(super) fn sweep_of(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
         let mut aggregate = Aggregate::default();
         let codec = Codec::for_campaign(&self.campaign);
@@ -106,16 +152,35 @@ impl Plan {
         })
     }
 
-    /// Simulates all runs into a directory. Their numbers stay on disk, and an interrupted sweep can be resumed. If the
+    /// Simulates all runs into a directory. Their data stays on disk, and an interrupted sweep can be resumed. If the
     /// directory holds the same sweep with fewer seeds, only the new runs are simulated.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if a run cannot be configured, or if the results would overwrite the scenario or a file that
+    ///   it needs.
+    /// - [`Error::Stored`] if the journal to resume is damaged or belongs to other runs, or if [`Existing::Resume`]
+    ///   finds nothing to resume.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
+    /// - [`Error::Interrupted`] if the host cancels the sweep. The finished runs stay in the journal.
     pub fn sweep_into(&self, destination: impl Into<Destination>) -> Result<Sweep, Error> {
         let mut writer = self.begin_sweep(destination)?;
         writer.simulate_pending()?;
         writer.finish()
     }
 
-    /// Simulates one shard. When resuming, a missing shard is started and a complete shard is left alone, so that a
-    /// batch system can repeat the same command.
+    /// Simulates one shard into a directory. When resuming, a missing shard is started and a complete shard is left
+    /// alone, so that a batch system can repeat the same command.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the sweep adds seeds adaptively, if the destination requests a long table, if a run cannot
+    ///   be configured, or if the shard would overwrite the scenario or a file that it needs.
+    /// - [`Error::Stored`] if the journal to resume belongs to other runs.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
+    /// - [`Error::Interrupted`] if the host cancels the work.
     pub fn shard_into(&self, shard: Shard, destination: impl Into<Destination>) -> Result<ShardResult, Error> {
         let destination = destination.into();
         destination.refuse_long_table()?;
@@ -127,10 +192,10 @@ impl Plan {
                 self.report_damage(path, 1, &format!("the file is now {SET_ASIDE}, and all runs are repeated"));
             }
             if !path.join(journal::NAME).is_file()
-                && let Some(written) = StoredResults::of_runs(path, &provenance)
+                && let Some(stored) = StoredResults::of_runs(path, &provenance)
             {
-                // A run in which the program failed has no digest.
-                let digests = written.declared.digests.len();
+                // A run in which the simulator failed has no digest.
+                let digests = stored.declared.digests.len();
                 let runs = self.jobs_of(Some(shard), &Aggregate::default()).len();
                 return Ok(ShardResult { runs, failed: runs.saturating_sub(digests), was_complete: true });
             }
@@ -138,10 +203,10 @@ impl Plan {
         let mut writer = SweepWriter::open(self, &destination, Some(shard))?;
         writer.simulate_pending()?;
         let OpenSweep { mut directory, journal, folded: aggregate, .. } = writer.open_sweep;
-        let kept = aggregate.for_verdicts(&self.campaign.checks);
+        let summaries = aggregate.for_verdicts(&self.campaign.checks);
         directory.stream(journal::COMPLETE, |out| journal.sorted(out).map_err(|error| error.to_string()))?;
-        ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &kept.digests())?;
-        Ok(ShardResult { runs: aggregate.count(), failed: kept.failures().count(), was_complete: false })
+        ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &summaries.digests())?;
+        Ok(ShardResult { runs: aggregate.count(), failed: summaries.failures().count(), was_complete: false })
     }
 
     pub(super) fn refuse_shards(&self) -> Result<(), Error> {
@@ -153,7 +218,16 @@ impl Plan {
         }
     }
 
-    /// Joins the directories of shards, or that of an interrupted sweep, into results. Their seeds replace the plan's.
+    /// Merges the directories of shards, or that of an interrupted sweep, into results. Their seeds replace the plan's.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Stored`] if a shard is missing or damaged, is incomplete under [`Coverage::Complete`], or differs in
+    ///   scenario, data files, seeds or build.
+    /// - [`Error::Input`] if the destination is one of the shards, or if the results would overwrite the scenario or a
+    ///   file that it needs.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
     pub fn merge(
         &self,
         shards: &[PathBuf],
@@ -181,8 +255,8 @@ impl Plan {
         plan.write_sweep(directory, aggregate, destination.long_table)
     }
 
-    /// The plan from the shards' stored scenario, if this scenario is a built-in example that has changed since an
-    /// earlier version made the shards.
+    /// Returns a plan for the shards' stored scenario, if this scenario is a built-in example that has changed since an
+    /// earlier version wrote the shards.
     fn of_earlier_example(&self, shards: &[PathBuf]) -> Option<Plan> {
         let source = self.scenario.sharing_source();
         let first = shards.first()?;
@@ -223,20 +297,20 @@ impl Plan {
         })
     }
 
-    /// Judges the runs, and lets `store` make their files.
+    /// Evaluates the runs, and calls `store` to produce their files.
     fn conclude(
         &self,
         aggregate: Aggregate,
         store: impl FnOnce(sweep::Sweep<'_>) -> Result<Results, Error>,
     ) -> Result<Sweep, Error> {
         let Plan { campaign, notices, replication, .. } = self;
-        let mut judged = campaign.conclude(aggregate).map_err(|reason| self.stored_error(reason))?;
-        withdraw_unpaired(campaign, &mut judged);
+        let mut evaluated = campaign.conclude(aggregate).map_err(|reason| self.stored_error(reason))?;
+        withdraw_unpaired(campaign, &mut evaluated);
         let failure = |run: &RunSummary| {
             (run.setting, run.seed, run.failed.clone().unwrap_or_default(), self.replay_command(run.setting, run.seed))
         };
-        let failed: Vec<_> = judged.kept.failures().map(failure).collect();
-        let results = store(sweep::Sweep { campaign, results: &judged, replication, failed: &failed, notices })?;
+        let failed: Vec<_> = evaluated.kept.failures().map(failure).collect();
+        let results = store(sweep::Sweep { campaign, results: &evaluated, replication, failed: &failed, notices })?;
         Ok(Sweep { results, reused: 0 })
     }
 }
@@ -247,18 +321,27 @@ impl Sweep {
         self.results
     }
 
-    /// The number of runs that were reused from earlier results in the sweep's directory instead of being simulated.
+    /// Returns the number of runs that were reused from earlier results in the sweep's directory instead of being
+    /// simulated.
     pub fn reused_runs(&self) -> usize {
         self.reused
     }
 
-    /// The summary of the results as the command line prints it, `width` columns wide, with ANSI styles.
+    /// Returns the summary of the results as the command line prints it, `width` columns wide, with ANSI styles.
+    ///
+    /// # Errors
+    ///
+    /// Currently never fails.
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> Result<String, Error> {
         Ok(self.results.text(width))
     }
 
-    /// The summary with all settings, tables and reasons, as `--details` prints it.
+    /// Returns the summary with all settings, tables and reasons, as `--details` prints it.
+    ///
+    /// # Errors
+    ///
+    /// Currently never fails.
     #[cfg(feature = "cli")]
     pub fn details(&self, width: usize) -> Result<String, Error> {
         Ok(self.results.details(width))
@@ -282,17 +365,21 @@ impl fmt::Debug for Sweep {
 const FORM: &str = "needs the form I/N, like 1/4 for the first of four";
 
 impl Shard {
-    /// Selects shard `number`, counted from 1, out of `of` shards.
-    pub fn new(number: u32, of: u32) -> Result<Shard, Error> {
-        match of {
+    /// Creates shard `number`, counted from 1, out of `count` shards.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if `count` is zero or above a million, or if `number` is not in `1..=count`.
+    pub fn new(number: u32, count: u32) -> Result<Shard, Error> {
+        match count {
             0 => Err(Error::input(FORM)),
-            _ if u64::from(of) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
-            _ if (1..=of).contains(&number) => Ok(Shard { number, of }),
-            _ => Err(Error::input(format!("the shard number must be from 1 to {of}"))),
+            _ if u64::from(count) > MAX_RUNS => Err(Error::input(format!("there are at most {MAX_RUNS} shards"))),
+            _ if (1..=count).contains(&number) => Ok(Shard { number, of: count }),
+            _ => Err(Error::input(format!("the shard number must be from 1 to {count}"))),
         }
     }
 
-    /// The shard's number, and the number of shards.
+    /// Returns the shard's number and the total number of shards.
     pub fn pair(self) -> (u32, u32) {
         (self.number, self.of)
     }
@@ -302,13 +389,14 @@ impl FromStr for Shard {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Shard, Error> {
-        let numbers = text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
-        numbers.map_or(Err(Error::input(FORM)), |(number, of)| Shard::new(number, of))
+        let numbers =
+            text.split_once('/').and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)));
+        numbers.map_or(Err(Error::input(FORM)), |(number, count)| Shard::new(number, count))
     }
 }
 
 impl ShardResult {
-    /// `Failed` if the simulator failed in a run.
+    /// Returns [`Status::Failed`] if the simulator failed in any run, and [`Status::Passed`] otherwise.
     pub fn status(&self) -> Status {
         if self.failed > 0 { Status::Failed } else { Status::Passed }
     }

@@ -10,11 +10,14 @@ use crate::scenario::show::tail::name_in;
 use crate::view::figures::{self, Request};
 
 impl Results {
-    /// Where operations spent their time, for each setting, window and type of operation. Sampled settings have no
-    /// latencies, and are left out.
+    /// Returns where operations spent their time, for each setting, window and type of operation. Sampled settings have
+    /// no latencies, and are omitted.
     ///
     /// # Errors
-    /// The runs did not record it. Pass `"tail"` to [`Scenario::show`](super::Scenario::show) before running them.
+    ///
+    /// - [`Error::Input`] if the runs did not record the breakdown. Pass `"tail"` to
+    ///   [`Scenario::show`](crate::Scenario::show) before running them.
+    /// - [`Error::Stored`] if a result file is missing, damaged or has changed.
     pub fn tail(&self) -> Result<&[LatencyBreakdown], Error> {
         Ok(&self.require_tail("all")?.breakdowns)
     }
@@ -62,7 +65,7 @@ impl Results {
             .map_err(|error| self.unanswered(error.into()))
     }
 
-    /// The figures that join the built-in ones: for `window`, or else for each window that was asked for.
+    /// Returns the breakdown figures that accompany the built-in ones: for `window`, or else for each requested window.
     pub(super) fn default_tail_figures(&self, request: &Request, window: &Option<String>) -> Vec<Drawing> {
         let Some(tail) = self.stored_tail() else { return Vec::new() };
         let windows = if window.is_some() { window.as_slice() } else { &tail.shown_windows };

@@ -1,4 +1,4 @@
-//! The commands with which reports offer to shrink a failure, or to turn it into a regression test.
+//! The commands that reports suggest for shrinking a failure or turning it into a regression test.
 
 use std::path::Path;
 
@@ -12,25 +12,26 @@ use crate::scenario::swarm::Additions;
 use crate::scenario::{Draft, regression};
 
 impl Scenario {
-    /// Whether the scenario is a generated regression test.
+    /// Returns whether the scenario is a generated regression test.
     pub(crate) fn is_regression_test(&self) -> bool {
         Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says(regression::FIELD))
     }
 
-    /// The folder of the scenario's file, where a pattern such as `scenarios/*.json` will also find its tests.
+    /// Returns the directory of the scenario's file, where a pattern such as `scenarios/*.json` will also find its
+    /// tests.
     fn test_folder(&self) -> &Path {
         self.own_file().and_then(Path::parent).unwrap_or(Path::new(""))
     }
 }
 
 impl Check {
-    /// The command that shrinks this violation and no other of its run; `None` if it cannot be shrunk.
+    /// Returns the command that shrinks only this violation of its run, or `None` if it cannot be shrunk.
     pub(super) fn shrink_command(&self, failure: &Failure, violation: &Violation) -> Option<String> {
         if failure.has_aborted {
             return None;
         }
         let scenario = &self.scenario;
-        let mut set = scenario.set.clone();
+        let mut overrides = scenario.set.clone();
         let mut options = String::new();
         if !failure.setting.is_empty() {
             options += &format!(" --setting {}", failure.setting_number);
@@ -41,33 +42,33 @@ impl Check {
                 options += &format!(" --property {}", property.name());
             }
         } else {
-            let written = Draft::read(scenario.sharing_source(), &set).ok()?.to_json();
-            let expect = self.only_expectation(&written["expect"], violation);
+            let file = Draft::read(scenario.sharing_source(), &overrides).ok()?.to_json();
+            let expect = self.only_expectation(&file["expect"], violation);
             if !expect[0]["versus"]["where"].is_null() {
                 return None;
             }
-            if self.own_expectations > 0 && expect != written["expect"] {
-                set.retain(|(path, _)| path.split('.').next() != Some("expect"));
-                set.push(("expect".into(), expect.to_string()));
+            if self.own_expectations > 0 && expect != file["expect"] {
+                overrides.retain(|(path, _)| path.split('.').next() != Some("expect"));
+                overrides.push(("expect".into(), expect.to_string()));
             }
         }
 
-        let command = shrink_of_seed(scenario.argument(), self.additions, &set, failure.seed);
+        let command = shrink_of_seed(scenario.argument(), self.additions, &overrides, failure.seed);
         Some(scenario.source.policies().command(&(command + &options)))
     }
 
-    /// Reduces the list `written` to the violated expectation. The list is empty if a step was violated.
-    fn only_expectation(&self, written: &Json, violation: &Violation) -> Json {
+    /// Reduces the list `expect` to the violated expectation. The result is empty if a step's expectation was violated.
+    fn only_expectation(&self, expect: &Json, violation: &Violation) -> Json {
         let is_violated = |expectation: &Expectation| {
             (0..expectation.settings.len()).any(|index| expectation.text(index) == violation.what)
         };
         match self.expectations.iter().position(is_violated) {
-            Some(index) => json!([written[index]]),
+            Some(index) => json!([expect[index]]),
             None => json!([]),
         }
     }
 
-    /// The command that writes a regression test for a violation, beside the scenario.
+    /// Returns the command that writes a regression test for a violation, beside the scenario.
     pub(super) fn test_command(&self, failure: &Failure, violation: &Violation) -> Option<String> {
         if self.is_built_in || self.scenario.is_regression_test() {
             return None;
@@ -80,7 +81,8 @@ impl Check {
 }
 
 impl ExhaustiveCheck {
-    /// The command that writes regression tests for the violations with up to `faults` faults, beside the scenario.
+    /// Returns the command that writes regression tests for the violations with up to `faults` faults, beside the
+    /// scenario.
     pub(super) fn test_command(&self, faults: u32) -> String {
         let scenario = &self.scenario;
         let mut command = format!("dynamo-sim check {} --exhaustive --faults {faults}", quoted(scenario.argument()));

@@ -1,4 +1,4 @@
-//! The events of one run: as lines, as a diagram, or for other programs.
+//! Traces the events of one run, as text lines, as a diagram, or in formats for other tools.
 
 use core::time::Duration;
 use std::cell::OnceCell;
@@ -19,20 +19,41 @@ use crate::trace::recording::{FindKind, Recording, record};
 use crate::trace::{self, FindFilter, Lines, Loss, Style, TraceFilter};
 use crate::view::playback::is_idle;
 
-/// One run, and a filter for its events. The run is simulated when its events are asked for.
+/// One run with a filter for its events. The run is simulated when its events are requested.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Layout, Scenario, TraceFormat};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "cluster": { "nodes": 3 },
+///   "script": [
+///     { "at": "0ms", "client": "alice", "put": { "key": "K", "value": "v1" } },
+///     { "at": "500ms", "client": "bob", "get": { "key": "K" } }
+///   ]
+/// }"#)?;
+/// let trace = scenario.trace()?.keys(["K"]);
+/// assert!(trace.lines()?.iter().any(|line| line.contains("bob")));
+///
+/// // The CSV has a header and one row per operation.
+/// let csv = trace.export(TraceFormat::Csv, &Layout::default())?;
+/// assert_eq!(String::from_utf8_lossy(&csv).lines().count(), 1 + 2);
+/// # Ok::<(), dynamo_sim::Error>(())
+/// ```
 pub struct Trace {
     selection: Selection,
     filter: TraceFilter,
     recording: OnceCell<Recording>,
-    /// The keys of the selected operations, while these are the result of [`Trace::find`].
+    /// The keys of the selected operations, as long as [`Trace::find`] made that selection.
     found_keys: Option<BTreeSet<KeyId>>,
-    /// The losses of the writes that [`Trace::find`] has found.
+    /// The lost writes that [`Trace::find`] found.
     losses: Vec<Loss>,
     /// Whether the lines include the critical path of each operation.
     explains_latencies: bool,
 }
 
-/// The forms of a trace.
+/// The export formats of a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum TraceFormat {
@@ -51,11 +72,12 @@ pub enum TraceFormat {
     Perfetto,
     /// The history of the operations for Jepsen's tools.
     Edn,
-    /// A row for each operation.
+    /// CSV with a row for each operation.
     Csv,
 }
 
-/// The operations that [`Trace::find`] looks for.
+/// The kinds of operations that [`Trace::find`] searches for.
+#[doc(alias = "FindOptions")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Finds {
@@ -74,7 +96,15 @@ pub struct Finds {
 }
 
 impl Scenario {
-    /// The events of the run of the first seed in the chosen [`setting`](Scenario::setting).
+    /// Creates a trace of the run of the first seed in the selected [`setting`](Scenario::setting). See [`Trace`] for
+    /// an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Scenario`] if the scenario is invalid.
+    /// - [`Error::Memory`] if a run would exceed [`max_memory`](crate::Scenario::max_memory).
+    /// - [`Error::SeveralSettings`] if the scenario has several settings and the selection does not narrow them to one.
+    /// - [`Error::Input`] if the selected setting or seed is invalid, or if the run cannot be configured.
     pub fn trace(&self) -> Result<Trace, Error> {
         Ok(Trace {
             selection: self.select(1)?,
@@ -105,7 +135,7 @@ impl Trace {
         self
     }
 
-    /// Keeps only these operations: names of steps, or ids such as `users/2#17`.
+    /// Keeps only these operations, given as step names or as IDs such as `users/2#17`.
     pub fn operations(mut self, operations: impl IntoIterator<Item: Into<String>>) -> Trace {
         self.found_keys = None;
         self.filter.ops.extend(operations.into_iter().map(Into::into));
@@ -118,7 +148,11 @@ impl Trace {
         self
     }
 
-    /// Keeps only events from one virtual time up to another.
+    /// Keeps only events between two virtual times. `None` leaves that end open.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if `from` is after `to`.
     pub fn between(mut self, from: Option<Duration>, to: Option<Duration>) -> Result<Trace, Error> {
         (self.filter.from, self.filter.to) = time_range(from, to)?;
         Ok(self)
@@ -130,13 +164,17 @@ impl Trace {
         self
     }
 
-    /// Whether nothing happens in the run: it has no clients, and its script only inspects.
+    /// Returns whether nothing happens in the run: it has no clients, and its script only inspects state.
     pub fn is_idle(&self) -> bool {
         is_idle(&self.selection.config)
     }
 
     /// Narrows the trace to the operations that `finds` selects. Returns a description of the matches, or `None` if
     /// there are none.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Error::Input`] if the filter names a key, node or operation that the run does not have.
     pub fn find(&mut self, finds: &Finds) -> Result<Option<String>, Error> {
         let kinds = [
             (finds.stale, FindKind::StaleRead),
@@ -144,7 +182,7 @@ impl Trace {
             (finds.failed, FindKind::Failure),
             (finds.conflicts, FindKind::Conflict),
         ];
-        let kinds = kinds.into_iter().filter(|(is_asked, _)| *is_asked).map(|(_, kind)| kind).collect();
+        let kinds = kinds.into_iter().filter(|(is_requested, _)| *is_requested).map(|(_, kind)| kind).collect();
         let find_filter =
             FindFilter { kinds, slowest: finds.slowest, most: if finds.first_only { 1 } else { usize::MAX } };
         let Selection { scenario, config, .. } = &self.selection;
@@ -165,7 +203,7 @@ impl Trace {
         Ok(Some(found.description))
     }
 
-    /// Records the whole run now, if an export in this format will need that. [`Trace::find`] then simulates nothing.
+    /// Records the whole run now if an export in this format will need it, so that [`Trace::find`] need not simulate.
     #[cfg(feature = "cli")]
     pub(crate) fn prepare_for(&self, format: TraceFormat) {
         if !matches!(format, TraceFormat::Text | TraceFormat::Json) {
@@ -177,7 +215,11 @@ impl Trace {
         self.recording.get_or_init(|| record(&self.selection.config).0)
     }
 
-    /// A line of text for each event.
+    /// Simulates the run and returns a line of text for each event.
+    ///
+    /// # Errors
+    ///
+    /// See [`for_each_line`](Trace::for_each_line).
     pub fn lines(&self) -> Result<Vec<String>, Error> {
         let mut lines = Vec::new();
         self.for_each_line(false, |line| {
@@ -187,8 +229,13 @@ impl Trace {
         Ok(lines)
     }
 
-    /// Passes each line to `each` during the run, as text or as a JSON object, until `each` breaks.
-    pub fn for_each_line(&self, json: bool, mut each: impl FnMut(String) -> ControlFlow<()>) -> Result<(), Error> {
+    /// Simulates the run and passes each line to `on_line`, as text or as a JSON object, until the callback breaks.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the filter names a key, node or operation that the run does not have.
+    /// - [`Error::Interrupted`] if the host cancels the work.
+    pub fn for_each_line(&self, json: bool, mut on_line: impl FnMut(String) -> ControlFlow<()>) -> Result<(), Error> {
         let Selection { scenario, config, .. } = &self.selection;
         let style = if json { Style::Json } else { Style::Text };
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
@@ -198,21 +245,27 @@ impl Trace {
         if self.explains_latencies {
             trace.explain_latencies();
         }
-        let ended = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
+        let outcome = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
             if scenario.host.is_stopped() {
                 Err(Some(Error::interrupted()))
             } else {
-                each(line).continue_value().ok_or(None)
+                on_line(line).continue_value().ok_or(None)
             }
         });
-        match ended {
+        match outcome {
             Err(Some(error)) => Err(error),
-            // The caller has seen enough, or the run has ended.
+            // The callback broke, or the run ended.
             Err(None) | Ok(_) => Ok(()),
         }
     }
 
-    /// The trace as the content of a file. `layout` applies to diagrams.
+    /// Returns the trace as the content of a file. `layout` applies only to diagrams.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the filter names something that the run does not have, if the selected events cannot be
+    ///   expressed in the format (such as too many messages for a diagram), or if the layout is invalid.
+    /// - [`Error::Interrupted`] if the host cancels an export as text or JSON.
     pub fn export(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, Error> {
         if let TraceFormat::Text | TraceFormat::Json = format {
             let mut text = Vec::new();
@@ -231,7 +284,7 @@ impl Trace {
         let recording = self.recording();
         let properties = campaign.expected_properties(self.selection.setting().number);
         let diagram = || Diagram::from_recording(recording, config, filter, properties);
-        let chosen = || filter.operations(recording, config);
+        let selected = || filter.operations(recording, config);
         let title = &campaign.loaded.name;
         match format {
             TraceFormat::Svg => {
@@ -245,52 +298,55 @@ impl Trace {
             }
             TraceFormat::Mermaid => Ok(diagram()?.mermaid().into_bytes()),
             TraceFormat::Perfetto => {
-                Ok(perfetto(recording, config, &filter.messages(recording, config)?, &chosen()?).into_bytes())
+                Ok(perfetto(recording, config, &filter.messages(recording, config)?, &selected()?).into_bytes())
             }
-            TraceFormat::Edn => Ok(edn(recording, config, &chosen()?)?.into_bytes()),
-            TraceFormat::Csv => Ok(operations(recording, config, &chosen()?)),
+            TraceFormat::Edn => Ok(edn(recording, config, &selected()?)?.into_bytes()),
+            TraceFormat::Csv => Ok(operations(recording, config, &selected()?)),
             TraceFormat::Text | TraceFormat::Json => unreachable!("these are written while the run goes on"),
         }
     }
 
-    /// The setting and the seed of the traced run.
+    /// Returns the setting and the seed of the traced run.
     pub fn run(&self) -> super::Job {
         super::Job { setting: self.selection.setting().number as usize, seed: self.selection.seed }
     }
 
-    /// Steps through the whole run, whatever the filter, for comparing it with another process. `each` gets the number
-    /// of events so far, the digest so far, and the lines of the last event. Returns the final event count and digest.
+    /// Steps through the whole run, ignoring the filter, so that it can be compared with a run in another process.
+    ///
+    /// `on_step` receives the number of events so far, the digest so far, and the lines of the latest event. Returns
+    /// the final event count and digest.
     ///
     /// # Errors
-    /// The first error of `each`, which ends the run.
+    ///
+    /// Returns the first error from `on_step`, which ends the run.
     pub fn step_through<E>(
         &self,
-        mut each: impl FnMut(u64, u128, &[String]) -> Result<(), E>,
+        mut on_step: impl FnMut(u64, u128, &[String]) -> Result<(), E>,
     ) -> Result<(u64, u128), E> {
         let config = &self.selection.config;
         let lines = Lines::default();
-        let everything = TraceFilter { all: true, ..TraceFilter::default() };
-        let mut trace = trace::Trace::new(config, &everything, Style::Text, &lines).expect("it asks for no name");
+        let filter = TraceFilter { all: true, ..TraceFilter::default() };
+        let mut trace = trace::Trace::new(config, &filter, Style::Text, &lines).expect("it asks for no name");
         let mut observers: [&mut dyn Observer; 1] = [&mut trace];
         let mut simulation = Simulation::new(config, &mut observers);
         let mut events = None;
         loop {
-            let mut new: Vec<String> =
+            let mut new_lines: Vec<String> =
                 std::iter::from_fn(|| lines.take()).map(|line| line.trim_start().into()).collect();
             // Obsolete timeouts do not count as events.
-            if events != Some(simulation.events()) || !new.is_empty() {
+            if events != Some(simulation.events()) || !new_lines.is_empty() {
                 events = Some(simulation.events());
-                if new.is_empty() {
-                    new.push(format!("{:.3} ms  work inside a node", simulation.now().as_ms()));
+                if new_lines.is_empty() {
+                    new_lines.push(format!("{:.3} ms  work inside a node", simulation.now().as_ms()));
                 }
-                each(simulation.events(), simulation.digest(), &new)?;
+                on_step(simulation.events(), simulation.digest(), &new_lines)?;
             }
             if !simulation.step() {
                 break;
             }
         }
         let end = simulation.finish();
-        each(end.events, end.digest, &["the run ends".into()])?;
+        on_step(end.events, end.digest, &["the run ends".into()])?;
         Ok((end.events, end.digest))
     }
 }

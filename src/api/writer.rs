@@ -1,4 +1,4 @@
-//! A sweep in its directory, whose runs are simulated here or in other processes.
+//! Writes a sweep to its directory, while its runs are simulated in this or in other processes.
 
 use std::path::Path;
 
@@ -18,23 +18,43 @@ use crate::results::provenance::Provenance;
 use crate::results::reuse::EarlierRuns;
 use crate::results::sweep::unfinished;
 
-/// One run of a sweep.
+/// Identifies one run of a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Job {
-    /// The number of the setting, from 0.
+    /// The 0-based number of the setting.
     pub setting: usize,
     /// The seed of the run.
     pub seed: u64,
 }
 
-/// A sweep in progress. It locks its directory, and keeps each run in a journal from which it can be resumed.
+/// A sweep in progress. It locks its directory, and appends each run to a journal from which the sweep can be resumed.
+///
+/// # Examples
+///
+/// ```
+/// use dynamo_sim::{Scenario, Threads};
+///
+/// let scenario = Scenario::from_text(r#"{
+///   "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }]
+/// }"#)?;
+/// let plan = scenario.seeds(3).validate()?;
+///
+/// let directory = tempfile::tempdir()?;
+/// let mut writer = plan.begin_sweep(directory.path())?;
+/// let worker = plan.worker();
+/// while let Some(&job) = writer.pending().first() {
+///     writer.add(&worker.simulate(job, &Threads(1))?)?;
+/// }
+/// assert_eq!(writer.finish()?.digests().len(), 3);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct SweepWriter {
     plan: Plan,
     shard: Option<Shard>,
     destination: Destination,
     pub(super) open_sweep: OpenSweep,
-    /// The runs that must end before more are planned, sorted by seed and setting. `missing` counts the unfinished
+    /// The runs that must finish before more are planned, sorted by seed and setting. `missing` counts the unfinished
     /// ones.
     round: Vec<Job>,
     missing: usize,
@@ -44,7 +64,7 @@ pub struct SweepWriter {
     reused: usize,
 }
 
-/// Simulates runs for a [`SweepWriter`] in another thread or process, which has the same plan and build.
+/// Simulates runs for a [`SweepWriter`] in another thread or process, which must have the same plan and build.
 #[derive(Debug)]
 pub struct Worker {
     plan: Plan,
@@ -52,39 +72,47 @@ pub struct Worker {
 }
 
 impl Plan {
-    /// Begins a sweep whose runs the caller distributes.
+    /// Starts a sweep whose runs the caller distributes. See [`SweepWriter`] for an example.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the results would overwrite the scenario or a file that it needs.
+    /// - [`Error::Stored`] if the journal to resume is damaged or belongs to other runs, or if [`Existing::Resume`]
+    ///   finds nothing to resume.
+    /// - [`Error::Output`] if the directory cannot be written, is locked by another process, or has content that may
+    ///   not be replaced.
     pub fn begin_sweep(&self, destination: impl Into<Destination>) -> Result<SweepWriter, Error> {
         SweepWriter::open(self, &destination.into(), None)
     }
 
-    /// Makes a worker that simulates runs for a sweep begun with [`begin_sweep`](Plan::begin_sweep).
+    /// Creates a worker that simulates runs for a sweep started with [`begin_sweep`](Plan::begin_sweep).
     pub fn worker(&self) -> Worker {
         Worker { plan: self.clone(), codec: Codec::for_campaign(&self.campaign) }
     }
 
-    /// All runs, seed by seed, so that an interrupted sweep has runs of all settings. If the sweep adds seeds
+    /// Returns all runs, ordered by seed so that an interrupted sweep has runs of all settings. If the sweep adds seeds
     /// adaptively, only the first round is returned.
     pub fn jobs(&self) -> Vec<Job> {
         self.round(None, &Aggregate::default(), &mut Rounds::default()).expect("there is no run to read")
     }
 
-    /// The runs that test policies for determinism: the first run of each combination of policies, with the error to
-    /// report if two simulations of that run differ.
+    /// Returns the runs that test policies for determinism: the first run of each combination of policies, with the
+    /// error to report if two simulations of that run differ.
     pub fn policy_probes(&self) -> Vec<(Job, Error)> {
         let mut seen = std::collections::BTreeSet::new();
         let seed = self.campaign.seeds.0;
-        let all = self.campaign.loaded.settings.iter().map(|setting| setting.spec.policy_names()).enumerate();
-        let probes = all.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
-            let what = format!(
+        let policies = self.campaign.loaded.settings.iter().map(|setting| setting.spec.policy_names()).enumerate();
+        let probes = policies.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
+            let message = format!(
                 "is not deterministic: two runs of setting {setting} with seed {seed} differ. Take time and random draws \
                  from `cx`, keep no state in libraries, and do not depend on the order of a hash set"
             );
-            (Job { setting, seed }, Error::Bug(plugin::failure_message(&Vec::from_iter(names).join("` or `"), &what)))
+            (Job { setting, seed }, Error::Bug(plugin::failure_message(&Vec::from_iter(names).join("` or `"), &message)))
         });
         probes.collect()
     }
 
-    /// The runs that are not done and are known to be needed.
+    /// Returns the runs that are known to be needed and are not in `done`.
     pub(super) fn round(&self, shard: Option<Shard>, done: &Aggregate, rounds: &mut Rounds) -> Result<Vec<Job>, Error> {
         if shard.is_some() {
             return Ok(self.jobs_of(shard, done));
@@ -95,15 +123,15 @@ impl Plan {
         Ok(jobs)
     }
 
-    /// The runs that a sweep into `destination` would reuse from finished results.
+    /// Returns the runs that a sweep into `destination` would reuse from finished results.
     pub(super) fn earlier_runs(&self, destination: &Destination) -> Option<EarlierRuns> {
         (destination.existing != Existing::Overwrite).then(|| EarlierRuns::open(destination.path(), &self.campaign))?
     }
 
-    /// The runs of a shard that are not in `done`.
+    /// Returns the runs of a shard that are not in `done`.
     pub(super) fn jobs_of(&self, shard: Option<Shard>, done: &Aggregate) -> Vec<Job> {
-        let (number, of) = shard.map_or((1, 1), Shard::pair);
-        let jobs = self.campaign.jobs().into_iter().skip(number as usize - 1).step_by(of as usize);
+        let (number, count) = shard.map_or((1, 1), Shard::pair);
+        let jobs = self.campaign.jobs().into_iter().skip(number as usize - 1).step_by(count as usize);
         let jobs = jobs.filter(|(setting, seed)| !done.has(self.campaign.loaded.settings[*setting].number, *seed));
         let mut jobs: Vec<Job> = jobs.map(|(setting, seed)| Job { setting, seed }).collect();
         sort::by_key(&mut jobs, |job| (job.seed, job.setting));
@@ -123,19 +151,19 @@ impl Plan {
         });
         match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.error(reason))? {
             Ok(record) => Ok(record),
-            Err(Abort::Panic(why)) => Ok(Record::failed(RunSummary::failed(number, seed, checks, why))),
+            Err(Abort::Panic(message)) => Ok(Record::failed(RunSummary::failed(number, seed, checks, message))),
             Err(Abort::Stopped) => Err(Error::interrupted()),
         }
     }
 
-    /// Simulates jobs in parallel, and passes each result to `keep` as it arrives. `done` counts the runs finished
+    /// Simulates jobs in parallel, and passes each result to `on_record` as it arrives. `done` counts the runs finished
     /// earlier.
     pub(super) fn simulate(
         &self,
         jobs: &[Job],
         mut done: usize,
         rounds: &mut Rounds,
-        mut keep: impl FnMut(Record) -> Result<(), Error>,
+        mut on_record: impl FnMut(Record) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let host = &*self.scenario.host;
         let total = done + jobs.len();
@@ -147,7 +175,7 @@ impl Plan {
             |_, record| {
                 let record = record?;
                 self.report_bug(&record.kept);
-                keep(record)?;
+                on_record(record)?;
                 done += 1;
                 host.progress(Progress::Runs { done, total, expected });
                 Ok(())
@@ -157,7 +185,13 @@ impl Plan {
 }
 
 impl Worker {
-    /// Simulates a run, and returns the line that [`SweepWriter::add`] takes.
+    /// Simulates a run, and returns the encoded line that [`SweepWriter::add`] takes. A panic is recorded as the result
+    /// of the run.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if the job's setting does not exist, or if its run cannot be configured.
+    /// - [`Error::Interrupted`] if `host` cancels the run.
     pub fn simulate(&self, job: Job, host: &dyn Host) -> Result<String, Error> {
         Ok(self.codec.encode(&self.plan.record(host, job)?))
     }
@@ -175,15 +209,16 @@ impl SweepWriter {
         // A batch system can only retry the same command, so a shard repairs its journal.
         let damage = if shard.is_some() { Damage::Drop } else { Damage::Refuse };
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
-        // The earlier files stay until the new ones are written, which have all their runs.
+        // The earlier files stay until the new ones, which include all their runs, are written.
         let permission = if earlier.is_some() { Permission::Anything } else { destination.permission() };
-        let how = Resumption { damage, permission, file: plan.scenario.argument(), set: &plan.scenario.set };
-        let resumed = if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &how) } else { Ok(None) };
+        let resumption = Resumption { damage, permission, file: plan.scenario.argument(), set: &plan.scenario.set };
+        let resumed =
+            if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &resumption) } else { Ok(None) };
         let open_sweep = match resumed {
             Ok(Some(open_sweep)) => open_sweep,
             Ok(None) if earlier.is_some() && journal::has_runs(&path.join(journal::NAME)) => {
-                let runs = Provenance::of(&plan.campaign, None);
-                return Err(interrupted_sweep(path, &runs, &destination.force_advice).into());
+                let provenance = Provenance::of(&plan.campaign, None);
+                return Err(interrupted_sweep(path, &provenance, &destination.force_advice).into());
             }
             Ok(None) if destination.existing == Existing::Resume && shard.is_none() && earlier.is_none() => {
                 let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
@@ -215,7 +250,7 @@ impl SweepWriter {
         Ok(writer)
     }
 
-    /// Begins the next round that has runs to simulate, if the last one is complete.
+    /// Starts the next round that has runs to simulate, if the current one is complete.
     fn advance(&mut self) -> Result<(), Error> {
         while self.missing == 0 {
             self.round = self.plan.round(self.shard, &self.open_sweep.folded, &mut self.rounds)?;
@@ -232,13 +267,18 @@ impl SweepWriter {
         Ok(())
     }
 
-    /// The runs that are still missing. A sweep that adds seeds adaptively may plan more once these are added, so call
-    /// this until the list is empty.
+    /// Returns the runs that are still missing. A sweep that adds seeds adaptively may plan more once these are added,
+    /// so call this until the list is empty.
     pub fn pending(&self) -> Vec<Job> {
         self.round.iter().copied().filter(|job| !self.open_sweep.folded.has(job.setting as u32, job.seed)).collect()
     }
 
-    /// Keeps a run that a [`Worker`] has simulated.
+    /// Adds a run that a [`Worker`] has simulated.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Stored`] if the line is damaged, belongs to another scenario, or is not one of the pending runs.
+    /// - [`Error::Output`] if the journal cannot be written.
     pub fn add(&mut self, run: &str) -> Result<(), Error> {
         let is_pending = |setting: u32, seed| {
             self.round.binary_search_by_key(&(seed, setting as usize), |job| (job.seed, job.setting)).is_ok()
@@ -250,56 +290,65 @@ impl SweepWriter {
         self.advance()
     }
 
-    /// Simulates the missing runs in this process. If the host interrupts, the results so far are written.
+    /// Simulates the missing runs in this process.
+    ///
+    /// # Errors
+    ///
+    /// - [`Error::Input`] if a run cannot be configured.
+    /// - [`Error::Output`] if the journal cannot be written.
+    /// - [`Error::Interrupted`] if the host cancels the sweep. The results so far are written first.
     pub fn simulate_pending(&mut self) -> Result<(), Error> {
         while self.missing > 0 {
             let jobs = self.pending();
             let done = self.open_sweep.folded.count();
-            let ended = self.plan.simulate(&jobs, done, &mut self.rounds, |record| {
+            let outcome = self.plan.simulate(&jobs, done, &mut self.rounds, |record| {
                 self.open_sweep.record(record)?;
                 self.missing -= 1;
                 Ok(())
             });
-            match ended {
+            match outcome {
                 Err(Error::Interrupted(_)) => return Err(self.interrupted(done + jobs.len())),
-                ended => ended.and_then(|()| self.advance())?,
+                outcome => outcome.and_then(|()| self.advance())?,
             }
         }
         if self.destination.has_spot_checks {
-            // The journal now has the runs to keep, also after `--force`.
+            // The journal now holds the runs to keep, even after `--force`.
             let stored = self.destination.clone().existing(Existing::Resume);
             self.plan.spot_check_of(&stored, self.shard).simulate()?;
         }
         Ok(())
     }
 
+    /// Writes a report of the finished runs, and returns an error that says how to resume.
     fn interrupted(&self, total: usize) -> Error {
         let OpenSweep { directory, folded: aggregate, .. } = &self.open_sweep;
-        let place = directory.path();
+        let path = directory.path();
         let sampling = self.plan.campaign.sampling;
         let report = unfinished(&self.plan.campaign, total, aggregate);
-        let write = |text: String| replace(&place.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
+        let write = |text: String| replace(&path.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
         Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {
             format!(
                 "interrupted: {} of {}{total} runs are done, {}/{REPORT} has their numbers; \
                  {} continues it",
                 aggregate.count(),
                 if sampling == Sampling::Fixed { "" } else { "at least " },
-                place.display(),
+                path.display(),
                 continuation(&self.plan, &self.destination),
             )
         }))
     }
 
-    /// Judges the runs and writes the results.
+    /// Evaluates the runs and writes the results.
     ///
     /// # Errors
-    /// Among other cases, if runs are missing; the journal stays then.
+    ///
+    /// - [`Error::Stored`] if runs are missing. The journal is kept in that case.
+    /// - [`Error::Output`] if the results cannot be written.
     pub fn finish(self) -> Result<Sweep, Error> {
         if self.missing > 0 {
             return Err(self.plan.stored_error(format!("{} runs are missing", self.missing)));
         }
-        // Not every system removes a file that is open.
+        // Not every operating system can remove an open file.
         drop(self.earlier);
         let mut sweep =
             self.plan.write_sweep(self.open_sweep.directory, self.open_sweep.folded, self.destination.long_table)?;
@@ -308,6 +357,7 @@ impl SweepWriter {
     }
 }
 
+/// Describes the command that resumes an interrupted sweep.
 fn continuation(plan: &Plan, destination: &Destination) -> &'static str {
     match plan.campaign.sampling {
         _ if destination.resumes_unasked && destination.existing == Existing::Overwrite => {
@@ -323,7 +373,7 @@ fn continuation(plan: &Plan, destination: &Destination) -> &'static str {
 
 impl Plan {
     pub(super) fn report_damage(&self, directory: &Path, line: usize, consequence: &str) {
-        let place = directory.join(journal::NAME);
-        self.scenario.host.say(&format!("{}:{line}: note: the line is damaged; {consequence}", place.display()));
+        let path = directory.join(journal::NAME);
+        self.scenario.host.say(&format!("{}:{line}: note: the line is damaged; {consequence}", path.display()));
     }
 }

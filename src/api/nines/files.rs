@@ -15,20 +15,27 @@ const SUMMARY: &str = "nines.json";
 const TABLE: &str = "nines.csv";
 
 impl Scenario {
-    /// Estimates the [`nines`](Scenario::nines) into a directory, by default `results/NAME/nines`: `nines.json`,
-    /// `nines.csv`, the figures, and the likeliest loss of each setting. Also returns the directory.
+    /// Estimates the [`nines`](Scenario::nines) and writes them to a directory, by default `results/NAME/nines`:
+    /// `nines.json`, `nines.csv`, the figures, and the likeliest loss of each setting. Also returns the directory.
     ///
-    /// Earlier nines of the same scenario and seed are replaced; anything else only with [`Existing::Overwrite`].
+    /// Earlier estimates for the same scenario and seed are replaced. Anything else is replaced only with
+    /// [`Existing::Overwrite`].
+    ///
+    /// # Errors
+    ///
+    /// - Any error of [`nines`](Scenario::nines).
+    /// - [`Error::Input`] if a file would overwrite the scenario, a file that it needs, or finished results.
+    /// - [`Error::Output`] if the directory cannot be written, or has other content that may not be replaced.
     pub fn nines_into(&self, path: Option<&Path>, existing: Existing) -> Result<(Nines, PathBuf), Error> {
         self.nines_into_with_notes(path, existing, &|_| {})
     }
 
-    /// As [`Scenario::nines_into`]; `note` is told what is overwritten.
+    /// Like [`Scenario::nines_into`], but calls `notify` with a note on what is overwritten.
     pub(crate) fn nines_into_with_notes(
         &self,
         path: Option<&Path>,
         existing: Existing,
-        note: &dyn Fn(&str),
+        notify: &dyn Fn(&str),
     ) -> Result<(Nines, PathBuf), Error> {
         let (loaded, goal) = self.nines_goal()?;
         let path = path.map_or_else(|| default_folder(&loaded.name).join("nines"), Path::to_path_buf);
@@ -38,14 +45,14 @@ impl Scenario {
             }
         }
 
-        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal, note))?;
+        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal, notify))?;
         nines.write(&path, self)?;
         Ok((nines, path))
     }
 }
 
-/// Makes the directory, and refuses one with other results.
-fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, note: &dyn Fn(&str)) -> Result<(), Error> {
+/// Creates the directory. Fails if it has other content that may not be overwritten.
+fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, notify: &dyn Fn(&str)) -> Result<(), Error> {
     std::fs::create_dir_all(path).map_err(failed(path))?;
     let bytes = read_description(&path.join(SUMMARY)).unwrap_or_default();
     let earlier: Json = serde_json::from_slice(&bytes).unwrap_or_default();
@@ -56,7 +63,7 @@ fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, note: 
 
     if existing == Existing::Overwrite {
         if !earlier.is_null() {
-            note(&replacement_note("the nines of another scenario or seed", path));
+            notify(&replacement_note("the nines of another scenario or seed", path));
         }
         return Ok(());
     }
@@ -68,7 +75,7 @@ fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, note: 
     Err(OutputError { path: path.into(), reason: reason.into() }.into())
 }
 
-/// Whether `name` is that of a loss scenario or a figure that `nines_into` may have written.
+/// Returns whether `name` is that of a loss scenario or a figure that `nines_into` may have written.
 fn is_generated_file(name: &str) -> bool {
     let number = name.strip_prefix("loss-").and_then(|rest| rest.strip_suffix(".json"));
     number.is_some_and(|number| number.parse::<u32>().is_ok())
@@ -86,8 +93,8 @@ impl Nines {
         replace(&path.join(SUMMARY), self.json().as_ref())?;
         replace(&path.join(TABLE), self.csv().as_ref())?;
         for row in &self.rows {
-            if let Some(story) = &row.story {
-                let files = scenario.derived_files(&path.join(view::nines::story_file(row)), &story.to_string());
+            if let Some(loss) = &row.story {
+                let files = scenario.derived_files(&path.join(view::nines::story_file(row)), &loss.to_string());
                 files.iter().try_for_each(|file| replace(&file.path, &file.bytes))?;
             }
         }

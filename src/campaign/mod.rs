@@ -1,18 +1,18 @@
-//! Experiments with scenarios: one run or many, what is expected of them, and what they came to, as plain data.
+//! Runs a scenario once or many times, evaluates its expectations, and returns the results as plain data.
 //!
-//! Each folder is a floor, and imports only from the floors below it:
+//! The submodules form layers, and each imports only from the layers below it:
 //!
-//! | floor | job |
+//! | layer | responsibility |
 //! |---|---|
 //! | `check`, `stories`, `shrink`, `fit`, `predict` | the searches and models behind these commands |
-//! | `plan` | the runs that a scenario asks for, and the results of them all |
+//! | `plan` | planning a scenario's runs and combining their results |
 //! | `advice` | which settings meet the bounds, and which are best |
 //! | `nines` | durability and availability from failure rates |
-//! | `verdicts` | the verdicts on expectations |
-//! | `aggregate` | the numbers of many runs, added up as they finish |
-//! | `runs` | one run: what it is asked, and what is kept of it |
-//! | `harms` | what counts as bad, and what a configuration guarantees |
-//! | `statistics` | one value with an interval from the numbers of several runs |
+//! | `verdicts` | evaluating expectations |
+//! | `aggregate` | accumulating the metrics of runs as they finish |
+//! | `runs` | a single run: what it evaluates, and its summary |
+//! | `harms` | the catalogue of harms, and what a configuration guarantees |
+//! | `statistics` | estimates and confidence intervals across runs |
 //!
 //! Nothing here opens a file, prints, or starts a thread.
 

@@ -1,12 +1,12 @@
-//! The rule by which every command judges a bound.
+//! The rules that every command uses to evaluate a bound.
 //!
-//! - An operation that failed or never ended is slower than any upper limit on a percentile. Otherwise a cluster that
-//!   refuses every request at once would be the fastest.
+//! - A failed or unfinished operation counts as slower than any upper limit on a percentile. Otherwise a cluster that
+//!   immediately refuses every request would be the fastest.
 //! - A mean latency meets no upper limit if most operations failed.
-//! - A limit on `fresh_at` is not met by fewer reads than could show one that breaks it.
-//! - In a scenario with cases, such as drills, a bound on what clients get holds for the clients of each region.
+//! - A limit on `fresh_at` is not met if there were too few reads to detect a violation.
+//! - In a scenario with cases, such as drills, a bound on a client metric must hold for the clients of each region.
 //!
-//! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
+//! A run's metrics are not enough for these rules, so each run also records some [facts](crate::campaign::runs::facts).
 
 use super::uneventful::{self, DecidingRuns};
 use super::{doubts, excused, under_way, unsettled, untested};
@@ -23,17 +23,17 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::name_table::NameTable;
 
-/// The query of an expectation that is a plain bound on latency, success or freshness. An expectation with a range,
-/// `close_to` or `versus` is judged by the stored metric instead.
+/// Returns the query of an expectation that is a plain bound on latency, success or freshness. An expectation with a
+/// range, `close_to` or `versus` is evaluated against the stored metric instead.
 pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
-    let good_side = if query.metric.is_more_better() {
+    let allowed_kinds = if query.metric.is_more_better() {
         [BoundKind::Above, BoundKind::AtLeast]
     } else {
         [BoundKind::Below, BoundKind::AtMost]
     };
-    // A count or a rate of all clients sets no limit for some of them.
-    let is_of_each_operation = matches!(
+    // A limit on a count or rate of all clients does not apply to a subset of them.
+    let is_per_operation = matches!(
         query.metric.row(),
         Metric::Success(_)
             | Metric::Latency(..)
@@ -47,21 +47,21 @@ pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
             | Metric::WithinVersions(_)
             | Metric::WithinVersionsAt(..)
     );
-    if is_of_each_operation && bounds.iter().all(|bound| good_side.contains(&bound.kind)) { Some(query) } else { None }
+    if is_per_operation && bounds.iter().all(|bound| allowed_kinds.contains(&bound.kind)) { Some(query) } else { None }
 }
 
 /// A region or a client group for which a bound is also measured separately.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct ClientSubset {
-    /// The query of the bound, for these clients.
+    /// The bound's query, narrowed to these clients.
     pub query: Query,
-    /// `in region eu`, `of clients batch`.
+    /// A label such as `in region eu` or `of clients batch`.
     pub words: String,
     /// Whether the bound must hold for these clients alone. Otherwise a violation only gives a warning.
     pub is_binding: bool,
 }
 
-/// The regions and the groups of clients that a bound is also measured for.
+/// Returns the regions and client groups for which a bound is also measured.
 pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSubset> {
     let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
     let mut regions: Vec<String> = Vec::new();
@@ -72,28 +72,28 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<ClientSub
             regions.extend(region_names);
         }
     }
-    let mut parts = Vec::new();
+    let mut subsets = Vec::new();
     if regions.len() > 1 {
-        parts.extend(
+        subsets.extend(
             regions
                 .iter()
                 .map(|name| client_subset(query, format!("{REGION_PREFIX}{name}"), format!("in region {name}"), true)),
         );
-        parts.push(client_subset(query, REGION_PREFIX.into(), "of clients in no region".into(), true));
+        subsets.push(client_subset(query, REGION_PREFIX.into(), "of clients in no region".into(), true));
     }
     if loaded.base.clients.len() > 1 {
         let groups = loaded.base.clients.iter().map(|group| &group.name);
-        parts.extend(groups.map(|name| client_subset(query, name.to_string(), format!("of clients {name}"), false)));
+        subsets.extend(groups.map(|name| client_subset(query, name.to_string(), format!("of clients {name}"), false)));
     }
-    parts
+    subsets
 }
 
-fn client_subset(query: &Query, client: String, words: String, is_binding: bool) -> ClientSubset {
+fn client_subset(query: &Query, client: String, label: String, is_binding: bool) -> ClientSubset {
     let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
-    ClientSubset { query: Query { narrow, ..query.clone() }, words, is_binding }
+    ClientSubset { query: Query { narrow, ..query.clone() }, words: label, is_binding }
 }
 
-/// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
+/// Returns the operation class whose counts make up a fraction, or whose failures rank last in a percentile.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match metric.row() {
         Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
@@ -103,7 +103,7 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     }
 }
 
-/// The queries, facts and properties that each run must evaluate for these expectations.
+/// Returns the queries, facts and properties that each run must evaluate for these expectations.
 pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::of(expectations);
     checks.facts.extend(doubts::facts(loaded, &checks.queries));
@@ -119,9 +119,9 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     for expectation in expectations {
         checks.facts.extend(uneventful::facts(expectation));
         checks.facts.extend(unsettled::fact(expectation));
-        let parts = parts(loaded, expectation);
+        let subsets = parts(loaded, expectation);
         let during = under_way::with_those_under_way(loaded, expectation);
-        let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
+        let queries = bounded(expectation).into_iter().chain(subsets.iter().map(|subset| &subset.query)).chain(&during);
         for Query { metric, narrow } in queries {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count_metric(), op.success_metric()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
@@ -136,73 +136,75 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     checks
 }
 
-/// Judges the bounds among these expectations again, by this module's rule. The runs must have evaluated [`checks`].
+/// Re-evaluates the bounds among `expectations` by this module's rules. The runs must have evaluated
+/// [`required_checks`].
 pub(crate) fn apply(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
     judgements: &mut [Judgement],
 ) {
-    for (expectation, number) in expectations.iter().zip(0..) {
+    for (expectation, index) in expectations.iter().zip(0..) {
         if excused::is_all(expectation) {
-            replace(judgements, number, excused::judge_all(expectation, runs));
+            replace(judgements, index, excused::judge_all(expectation, runs));
         }
         if let Some(revised) = unsettled::judge(loaded, expectation, runs) {
-            replace(judgements, number, revised);
+            replace(judgements, index, revised);
         }
-        let deciding = DecidingRuns::new(loaded, expectation, runs);
+        let relevant = DecidingRuns::new(loaded, expectation, runs);
         let mut revised = match bounded(expectation) {
-            Some(whole) => judge_worst_clients(loaded, expectation, whole, &deciding),
-            None if deciding.are_all_runs() => continue,
-            None => check::evaluate(std::slice::from_ref(expectation), &deciding),
+            Some(overall) => judge_worst_clients(loaded, expectation, overall, &relevant),
+            None if relevant.are_all_runs() => continue,
+            None => check::evaluate(std::slice::from_ref(expectation), &relevant),
         };
         for judgement in &mut revised {
-            deciding.restate(judgement);
+            relevant.restate(judgement);
         }
-        replace(judgements, number, revised);
+        replace(judgements, index, revised);
     }
     doubts::qualify(loaded, expectations, runs, judgements);
 }
 
-/// In each setting, the worst of the judgements for all clients and for those of each region.
+/// Returns each setting's worst judgement among all clients together and the clients of each region.
 fn judge_worst_clients(
     loaded: &Loaded,
     expectation: &Expectation,
-    whole: &Query,
+    overall: &Query,
     runs: &dyn RunsWithFacts,
 ) -> Vec<Judgement> {
-    let of_all = Clients { runs, expectation, whole, query: whole }.judge();
-    let mut worst = of_all.clone();
-    for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
-        let clients = Clients { runs, expectation, whole, query: &part.query };
-        let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
-        let differing = judged.filter(|((_, regional), all)| regional != *all && !clients.are_absent(regional.setting));
+    let overall_judgements = Clients { runs, expectation, whole: overall, query: overall }.judge();
+    let mut worst = overall_judgements.clone();
+    for subset in parts(loaded, expectation).iter().filter(|subset| subset.is_binding) {
+        let clients = Clients { runs, expectation, whole: overall, query: &subset.query };
+        let zipped = worst.iter_mut().zip(clients.judge()).zip(&overall_judgements);
+        let differing =
+            zipped.filter(|((_, regional), baseline)| regional != *baseline && !clients.are_absent(regional.setting));
         for ((worst, regional), _) in
-            differing.filter(|((worst, regional), _)| is_no_better(regional, worst, &whole.metric))
+            differing.filter(|((worst, regional), _)| is_no_better(regional, worst, &overall.metric))
         {
-            let because = if regional.because.is_empty() {
+            let reason = if regional.because.is_empty() {
                 String::new()
             } else {
-                format!("{}: {}", part.words, regional.because)
+                format!("{}: {}", subset.words, regional.because)
             };
-            *worst = Judgement { because, ..regional };
+            *worst = Judgement { because: reason, ..regional };
         }
     }
     worst
 }
 
-/// Whether some runs of a setting have too few samples for a bound, and all others have a value.
+/// Returns whether some runs of a setting have too few samples for a bound, and all others have a value.
 pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> bool {
-    let Some(whole) = bounded(expectation) else { return false };
-    let clients = Clients { runs, expectation, whole, query: whole };
-    let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, whole)).collect();
+    let Some(overall) = bounded(expectation) else { return false };
+    let clients = Clients { runs, expectation, whole: overall, query: overall };
+    let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, overall)).collect();
     values.contains(&MetricValue::TooFewSamples)
         && values.iter().all(|value| matches!(value, MetricValue::Number(_) | MetricValue::TooFewSamples))
 }
 
-/// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
+/// Returns the lowest and highest per-seed value, as the expectation evaluates them for all clients.
 pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
-    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
+    let clients = bounded(expectation).map(|overall| Clients { runs, expectation, whole: overall, query: overall });
     check::evaluate::range_across_seeds(
         expectation,
         setting,
@@ -210,31 +212,34 @@ pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn
     )
 }
 
-/// The lowest and the highest lower bound of the seeds that have only that. `None` if there are none, or if some seed's
-/// value is truly infinite.
+/// Returns the minimum and maximum over the seeds whose value is only a lower bound. Returns `None` if there are no
+/// such seeds, or if some seed's value is truly infinite.
 pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
-    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, query: whole });
+    let clients = bounded(expectation).map(|overall| Clients { runs, expectation, whole: overall, query: overall });
     let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
     let values: Vec<_> = (0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)).collect();
-    let least =
-        values.iter().filter_map(|value| if let MetricValue::AtLeast(least) = value { Some(*least) } else { None });
-    (!values.contains(&MetricValue::Never)).then_some([least.clone().reduce(f64::min)?, least.reduce(f64::max)?])
+    let minimums =
+        values.iter().filter_map(|value| if let MetricValue::AtLeast(minimum) = value { Some(*minimum) } else { None });
+    (!values.contains(&MetricValue::Never)).then_some([minimums.clone().reduce(f64::min)?, minimums.reduce(f64::max)?])
 }
 
-fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
-    for (judgement, new) in judgements.iter_mut().filter(|judgement| judgement.expectation == expectation).zip(new) {
-        *judgement = Judgement { expectation, ..new };
+fn replace(judgements: &mut [Judgement], expectation: u32, revised: Vec<Judgement>) {
+    for (judgement, revised) in
+        judgements.iter_mut().filter(|judgement| judgement.expectation == expectation).zip(revised)
+    {
+        *judgement = Judgement { expectation, ..revised };
     }
 }
 
 fn is_no_better(regional: &Judgement, worst: &Judgement, metric: &Metric) -> bool {
-    let badness = |of: &Judgement| of.value.map(|value| if metric.is_more_better() { -value } else { value });
+    let severity =
+        |judgement: &Judgement| judgement.value.map(|value| if metric.is_more_better() { -value } else { value });
     // On a tie the region wins, because naming it is more informative, as when failures reach both percentiles.
-    (regional.verdict, badness(regional)) >= (worst.verdict, badness(worst))
+    (regional.verdict, severity(regional)) >= (worst.verdict, severity(worst))
 }
 
-/// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
+/// A view of the runs restricted to some clients. A run without these clients falls back to its value for all clients.
 pub(super) struct Clients<'a> {
     pub runs: &'a dyn RunsWithFacts,
     pub expectation: &'a Expectation,
@@ -243,14 +248,14 @@ pub(super) struct Clients<'a> {
 }
 
 impl Clients<'_> {
-    /// The judgements of an expectation, one for each of its settings.
+    /// Evaluates the expectation, returning one judgement per setting.
     pub fn judge(&self) -> Vec<Judgement> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         for judgement in judgements
             .iter_mut()
             .filter(|judgement| judgement.verdict == Verdict::Broken && judgement.broken_by.is_none())
         {
-            // A mean or median of runs has no single run that would explain it.
+            // No single run explains a violated mean or median.
             if judgement.value == Some(f64::INFINITY) && Percentile::from_query(self.query).is_some() {
                 judgement.because = "failed operations reach the percentile".into();
             };
@@ -260,20 +265,21 @@ impl Clients<'_> {
 
     fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
         let run = JudgedRun { runs: self.runs, setting, seed };
-        let of = |clients: &Query| {
+        let value_for = |clients: &Query| {
             run.for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
         };
-        of(self.query).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
+        value_for(self.query).or_else(|| value_for(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
     }
 
-    /// The reads that `fresh_at` rests on and those that its limit needs, if they are too few and within the limit.
+    /// Returns the actual and required read counts for `fresh_at`, if there are too few reads and they do not violate
+    /// the limit.
     fn lacking_reads(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
         let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.query.metric, &self.expectation.subject)
         else {
             return None;
         };
-        let place = self.expectation.settings.binary_search(&setting).ok()?;
-        let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, place)).reduce(f64::max)?;
+        let index = self.expectation.settings.binary_search(&setting).ok()?;
+        let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, index)).reduce(f64::max)?;
         let needed = ((1.0 / (1.0 - limit).max(0.0)).round() as u64)
             .clamp(self.query.metric.samples_needed(), TARGET_READS_PER_ESTIMATE);
         let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.query)?;
@@ -281,7 +287,7 @@ impl Clients<'_> {
         if (1..needed).contains(&reads) && is_within { Some([reads, needed]) } else { None }
     }
 
-    /// Whether these clients begin none of the bounded operations in a setting, as in a region that has no clients.
+    /// Returns whether these clients start none of the bounded operations in a setting, as in a region without clients.
     fn are_absent(&self, setting: u32) -> bool {
         let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count_metric()).number() == Some(0.0);
         counted_op(&self.query.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
@@ -302,8 +308,8 @@ impl Runs for Clients<'_> {
         self.runs.finding(setting, seed, property)
     }
 
-    /// Says how many operations a percentile lacked, or that failures have made it slower than the metric is.
-    fn explain(&self, setting: u32, seed: u32, because: String) -> String {
+    /// Explains that a value has too few samples, or that failures make it slower than the stored metric.
+    fn explain(&self, setting: u32, seed: u32, reason: String) -> String {
         let metric = &self.query.metric;
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
             let needed = pluralize(needed, "read");
@@ -313,27 +319,30 @@ impl Runs for Clients<'_> {
                 self.query.narrow.advice_for_more_samples()
             );
         }
-        let Some(op) = counted_op(metric) else { return because };
+        let Some(op) = counted_op(metric) else { return reason };
         let number = |metric: Metric| self.answer(setting, seed, &metric).number();
         let failed = number(op.success_metric()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
         let Some(percentile) = Percentile::from_query(self.query) else {
             return match failed {
                 Some(failed) if self.answer(setting, seed, metric) == MetricValue::Never => no_mean(failed),
-                _ => because,
+                _ => reason,
             };
         };
         match (self.answer(setting, seed, metric), failed) {
-            (MetricValue::TooFewSamples, _) => number(op.count_metric()).map_or(because, |had| {
+            (MetricValue::TooFewSamples, _) => number(op.count_metric()).map_or(reason, |actual| {
                 let needed = pluralize(metric.samples_needed(), noun(op));
                 let advice = self.query.narrow.advice_for_more_samples();
-                format!("too few samples: each run needs {needed}, and one had {}; {advice}", with_commas(had as u64))
+                format!(
+                    "too few samples: each run needs {needed}, and one had {}; {advice}",
+                    with_commas(actual as u64)
+                )
             }),
             (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
             (MetricValue::Never, None) => "failed operations reach the percentile".into(),
             (MetricValue::Number(_), Some(failed)) => {
-                format!("{because}, with the {} that failed counted as slowest", precise_percent(failed))
+                format!("{reason}, with the {} that failed counted as slowest", precise_percent(failed))
             }
-            _ => because,
+            _ => reason,
         }
     }
 }
@@ -342,12 +351,12 @@ fn noun(op: OpClass) -> &'static str {
     if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.as_str() }
 }
 
-/// Why a mean latency meets no limit.
+/// Explains why a mean latency meets no limit, given the failure rate.
 pub(crate) fn no_mean(failed: f64) -> String {
     format!("{} failed, and a failure counts as slow", precise_percent(failed))
 }
 
-/// `6% of gets failed, and it allows 1%`. `when` follows the verb.
+/// Formats a reason such as `6% of gets failed, and it allows 1%`. `when` is inserted after the verb.
 pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
     let operation = noun(percentile.population.class());
     let allowed = 1.0 - percentile.q;

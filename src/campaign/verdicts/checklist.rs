@@ -1,7 +1,7 @@
-//! The list of what a command was asked: every expectation of a scenario in every setting, and every step that expects something.
+//! Verifies that a command has a verdict for every expectation in every setting, and for every step with an `expect`.
 //!
-//! The list is made from the scenario, and not from the verdicts. So whatever a command has no verdict on is an [`Omission`],
-//! which every report names, also if nobody has thought of the reason.
+//! The checklist is built from the scenario rather than from the verdicts. Any entry without a verdict therefore
+//! becomes an [`Omission`], which every report lists, even if nobody anticipated its cause.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +17,16 @@ use crate::scenario::expectations::matches;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting, spec};
 
-/// Why an omission may leave the status as it is.
+/// The cause of an omission, which determines whether it affects the status.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Excuse {
-    /// It may not: the result is inconclusive.
+    /// There is no acceptable cause, so the result is inconclusive.
     None,
-    /// The command cannot judge it. That is inconclusive only if nothing else was judged.
+    /// The command cannot evaluate it. The result is inconclusive only if nothing else was evaluated.
     Design,
-    /// The user has left it out.
+    /// The user excluded it.
     User,
-    /// It is a combination of the axes that makes no valid scenario.
+    /// The combination of axis values is not a valid scenario.
     Invalid,
 }
 
@@ -44,10 +44,10 @@ impl Excuse {
 }
 
 record! {
-    /// Something that was asked, and has no verdict.
+    /// A requested check that has no verdict.
     #[derive(Clone, PartialEq, Eq, Debug)]
     pub(crate) struct Omission {
-        /// An expectation, a step, a setting or a directory of results.
+        /// The omitted expectation, step, setting or results directory.
         pub what: String,
         /// The settings in which it has no verdict, if it has one in others.
         pub settings: Vec<String> [Sparse],
@@ -58,40 +58,41 @@ record! {
 }
 
 impl Omission {
-    pub fn new(what: &str, because: &str, excuse: Excuse) -> Omission {
-        Omission { what: what.into(), settings: Vec::new(), because: because.into(), excuse }
+    pub fn new(what: &str, reason: &str, kind: Excuse) -> Omission {
+        Omission { what: what.into(), settings: Vec::new(), because: reason.into(), excuse: kind }
     }
 
-    /// The steps of a script that expect something.
-    pub fn of_steps(spec: &spec::Spec, because: &str) -> Vec<Omission> {
-        let name =
-            |at, step: &spec::Step| step.name.as_ref().map_or(format!("script.{at}"), |name| format!("step {name}"));
+    /// Returns an omission for each script step that has an `expect`.
+    pub fn of_steps(spec: &spec::Spec, reason: &str) -> Vec<Omission> {
+        let name = |index, step: &spec::Step| {
+            step.name.as_ref().map_or(format!("script.{index}"), |name| format!("step {name}"))
+        };
         let steps = spec.script.iter().enumerate().filter(|(_, step)| step.expect.is_some());
-        steps.map(|(at, step)| Omission::new(&name(at, step), because, Excuse::Design)).collect()
+        steps.map(|(index, step)| Omission::new(&name(index, step), reason, Excuse::Design)).collect()
     }
 }
 
-/// What a command does with one expectation in one setting.
+/// How a command handles one expectation in one setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Handling {
     Judged,
-    /// The command never judges such an expectation, for this reason.
+    /// The command never evaluates such an expectation, for the given reason.
     Beyond(&'static str),
     /// There is no verdict, and the command does not know why.
     Missing,
 }
 
-/// A command, as far as the list needs to know it.
+/// Describes which checklist entries a command evaluates.
 pub(crate) struct Command<'a> {
-    /// Takes the numbers of an expectation and of a setting.
+    /// Returns the handling for an expectation index and a setting number.
     pub handling: &'a dyn Fn(usize, u32) -> Handling,
-    /// Why it does not judge the steps of a script, if it does not.
+    /// The reason why the command does not check script steps; `None` if it does.
     pub without_steps: Option<&'static str>,
-    /// What it has taken out of the user's scenario.
+    /// The items that the command removed from the user's scenario.
     pub removed: &'a [Omission],
 }
 
-/// The entries of the list that have no verdict.
+/// The requested checks that have no verdict.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Checklist {
     pub omissions: Vec<Omission>,
@@ -99,30 +100,33 @@ pub(crate) struct Checklist {
 }
 
 impl Checklist {
-    /// `expectations` are those of the user's file, with `"all"` only if the user has written it.
+    /// Builds the checklist. `expectations` are those in the user's file, so they include `"all"` only if the user
+    /// wrote it.
     pub fn new(loaded: &Loaded, expectations: &[Expectation], command: &Command<'_>) -> Checklist {
         let mut checklist = Checklist { omissions: command.removed.to_vec(), is_any_judged: false };
-        for (number, (expectation, written)) in expectations.iter().zip(&loaded.base.expect).enumerate() {
-            checklist.add(&Entries { loaded, expectation, written }, &|setting| (command.handling)(number, setting));
+        for (index, (expectation, declared)) in expectations.iter().zip(&loaded.base.expect).enumerate() {
+            checklist.add(&Entries { loaded, expectation, written: declared }, &|setting| {
+                (command.handling)(index, setting)
+            });
         }
-        let mut steps = loaded.settings.iter().map(|setting| &setting.spec);
+        let mut specs = loaded.settings.iter().map(|setting| &setting.spec);
         match command.without_steps {
-            Some(because) => {
-                let all = steps.flat_map(|spec| Omission::of_steps(spec, because));
-                checklist
-                    .omissions
-                    .extend(BTreeMap::from_iter(all.map(|omission| (omission.what.clone(), omission))).into_values());
+            Some(reason) => {
+                let skipped_steps = specs.flat_map(|spec| Omission::of_steps(spec, reason));
+                checklist.omissions.extend(
+                    BTreeMap::from_iter(skipped_steps.map(|omission| (omission.what.clone(), omission))).into_values(),
+                );
             }
-            None => checklist.is_any_judged |= steps.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
+            None => checklist.is_any_judged |= specs.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
         }
         if command.without_steps.is_none() && loaded.settings.iter().any(|setting| setting.spec.needs_another_ring()) {
             checklist.omissions.push(Omission::new("the original failure", RING_CHANGED, Excuse::None));
         }
         if checklist.is_any_judged || !checklist.omissions.is_empty() {
-            let because = "the command leaves it out";
+            let reason = "the command leaves it out";
             checklist
                 .omissions
-                .extend(loaded.dropped_points.iter().map(|point| Omission::new(point, because, Excuse::User)));
+                .extend(loaded.dropped_points.iter().map(|point| Omission::new(point, reason, Excuse::User)));
         }
         let skipped = loaded.skipped.iter();
         checklist.omissions.extend(
@@ -132,52 +136,52 @@ impl Checklist {
     }
 
     fn add(&mut self, entries: &Entries<'_>, handling: &dyn Fn(u32) -> Handling) {
-        let Entries { loaded, written, .. } = entries;
-        let mut judged = 0;
+        let Entries { loaded, written: declared, .. } = entries;
+        let mut evaluated_count = 0;
         let mut omitted = BTreeMap::<_, Vec<&Setting>>::new();
-        let mut unasked = None;
-        for setting in loaded.settings.iter().filter(|setting| matches(&setting.values, written.where_.as_ref())) {
+        let mut inapplicable = None;
+        for setting in loaded.settings.iter().filter(|setting| matches(&setting.values, declared.where_.as_ref())) {
             let handled = handling(setting.number);
-            let why = entries.why_not_asked(setting);
-            let (because, excuse) = match (handled, why) {
-                (_, Some(why)) => {
-                    unasked = Some((why, setting));
+            let cause = entries.why_not_asked(setting);
+            let (reason, kind) = match (handled, cause) {
+                (_, Some(cause)) => {
+                    inapplicable = Some((cause, setting));
                     continue;
                 }
                 (Handling::Judged, _) if entries.place(setting).is_some() => {
-                    judged += 1;
+                    evaluated_count += 1;
                     continue;
                 }
-                (Handling::Beyond(because), _) => (because.into(), Excuse::Design),
-                _ => entries.obstacle(setting).map_or((NO_RULE.into(), Excuse::None), |why| (why, Excuse::Design)),
+                (Handling::Beyond(reason), _) => (reason.into(), Excuse::Design),
+                _ => entries.obstacle(setting).map_or((NO_RULE.into(), Excuse::None), |cause| (cause, Excuse::Design)),
             };
-            omitted.entry((excuse, because)).or_default().push(setting);
+            omitted.entry((kind, reason)).or_default().push(setting);
         }
-        self.is_any_judged |= judged > 0;
-        if let Some((why, setting)) = unasked
-            && judged == 0
+        self.is_any_judged |= evaluated_count > 0;
+        if let Some((cause, setting)) = inapplicable
+            && evaluated_count == 0
             && omitted.is_empty()
         {
-            omitted.insert((Excuse::Design, why.into()), vec![setting]);
+            omitted.insert((Excuse::Design, cause.into()), vec![setting]);
         }
-        let is_whole = judged == 0 && omitted.len() == 1;
-        self.omissions.extend(omitted.into_iter().map(|((excuse, because), settings)| Omission {
+        let is_omitted_everywhere = evaluated_count == 0 && omitted.len() == 1;
+        self.omissions.extend(omitted.into_iter().map(|((kind, reason), settings)| Omission {
             what: entries.text(settings[0]),
-            settings: if is_whole {
+            settings: if is_omitted_everywhere {
                 Vec::new()
             } else {
                 settings.iter().map(|setting| entries.name_of(setting)).collect()
             },
-            because,
-            excuse,
+            because: reason,
+            excuse: kind,
         }));
     }
 
-    /// The status of a command whose worst verdict is `judged`.
-    pub fn status(&self, judged: Status) -> Status {
-        let has = |excuse| self.omissions.iter().any(|omission| omission.excuse == excuse);
-        let is_open = has(Excuse::None) || !self.is_any_judged && has(Excuse::Design) && !has(Excuse::User);
-        judged.max(if is_open { Status::Inconclusive } else { Status::Passed })
+    /// Returns the command's status, given the status of its worst verdict.
+    pub fn status(&self, verdict_status: Status) -> Status {
+        let has = |kind| self.omissions.iter().any(|omission| omission.excuse == kind);
+        let is_inconclusive = has(Excuse::None) || !self.is_any_judged && has(Excuse::Design) && !has(Excuse::User);
+        verdict_status.max(if is_inconclusive { Status::Inconclusive } else { Status::Passed })
     }
 }
 
@@ -186,15 +190,17 @@ const RING_CHANGED: &str = "the ring has changed, so the test's keys may have ot
 
 const NO_RULE: &str = "no rule gives it a verdict, which is a bug of the program";
 
-/// The handling of a command that has these judgements, and takes any expectation.
+/// Returns the handling function of a command that supports every expectation and produced these judgements.
 pub(crate) fn handling_of(judgements: &[Judgement]) -> impl Fn(usize, u32) -> Handling + use<> {
-    let judged = std::collections::BTreeSet::from_iter(
+    let evaluated = std::collections::BTreeSet::from_iter(
         judgements.iter().map(|judgement| (judgement.expectation, judgement.setting)),
     );
-    move |number, setting| if judged.contains(&(number as u32, setting)) { Handling::Judged } else { Handling::Missing }
+    move |index, setting| {
+        if evaluated.contains(&(index as u32, setting)) { Handling::Judged } else { Handling::Missing }
+    }
 }
 
-/// The entries of one expectation.
+/// The checklist entries of one expectation.
 struct Entries<'a> {
     loaded: &'a Loaded,
     expectation: &'a Expectation,
@@ -221,41 +227,41 @@ impl Entries<'_> {
         }
     }
 
-    /// Why the expectation says nothing about a setting that its `where` allows.
+    /// Returns why the expectation does not apply to a setting that its `where` matches.
     fn why_not_asked(&self, setting: &Setting) -> Option<&'static str> {
-        let Some(place) = self.place(setting) else {
+        let Some(index) = self.place(setting) else {
             return (case_name(self.loaded, setting.number) == BASELINE).then_some("it is about a fault");
         };
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {
-            _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, place).is_none()) => {
+            _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, index).is_none()) => {
                 Some("it has no bound for any setting that runs")
             }
-            Some(versus) if versus.settings[place] == Some(setting.number) && versus.query == *query => {
+            Some(versus) if versus.settings[index] == Some(setting.number) && versus.query == *query => {
                 Some("it would compare a setting with itself")
             }
             _ => None,
         }
     }
 
-    /// Why no command can judge the expectation in a setting.
+    /// Returns why no command can evaluate the expectation in a setting.
     fn obstacle(&self, setting: &Setting) -> Option<String> {
-        let Some(place) = self.place(setting) else {
+        let Some(index) = self.place(setting) else {
             return exemption(self.written, &setting.spec).map(|(field, _)| match field {
                 "window" => "there is no such window".into(),
                 _ => "no fault there gives it a value".into(),
             });
         };
         match &self.expectation.subject {
-            Subject::Metric { versus: Some(versus), .. } if versus.settings[place].is_none() => {
+            Subject::Metric { versus: Some(versus), .. } if versus.settings[index].is_none() => {
                 Some("the setting to compare with is invalid".into())
             }
             Subject::Metric { .. } => super::doubts::lacks_full_load(self.loaded, self.expectation, setting.number),
-            Subject::Property { properties, .. } if !properties[place].is_empty() => None,
+            Subject::Property { properties, .. } if !properties[index].is_empty() => None,
             Subject::Property { is_all: true, .. } => Some("no property is guaranteed".into()),
             Subject::Property { .. } => {
                 match setting.spec.guarantee(Property::from_name(self.written.property.as_deref()?)?) {
-                    Guarantee::CannotHold(why) => Some(format!("it cannot hold: {why}")),
+                    Guarantee::CannotHold(reason) => Some(format!("it cannot hold: {reason}")),
                     _ => None,
                 }
             }

@@ -1,4 +1,4 @@
-//! Applies the [rule](super::sampled) of samples to the verdicts on expectations.
+//! Applies the [rule for sampled runs](super::sampled) to the verdicts on expectations.
 
 use super::excused::is_all;
 use super::expect::asserted_in;
@@ -11,13 +11,13 @@ use crate::measure::humanize::truncated_list;
 use crate::scenario::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
 
-/// The most cases that a notice names.
+/// The maximum number of cases listed in a notice.
 const NAMED_MAX: usize = 6;
 
-/// The facts that the rule needs for the expectations' queries in `written`.
-pub(crate) fn facts<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Query>) -> Vec<Fact> {
+/// Returns the facts that the rule needs for the expectations' queries.
+pub(crate) fn facts<'a>(loaded: &Loaded, queries: impl IntoIterator<Item = &'a Query>) -> Vec<Fact> {
     let has_sample = loaded.settings.iter().any(|setting| is_sample(&setting.spec));
-    written
+    queries
         .into_iter()
         .filter(|query| has_sample && !query.metric.needs_full_load())
         .cloned()
@@ -25,7 +25,7 @@ pub(crate) fn facts<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Q
         .collect()
 }
 
-/// Withdraws the passes that a sample cannot support, and explains the verdicts that lack a value.
+/// Downgrades passes that a sampled run cannot support, and explains verdicts that lack a value.
 pub(crate) fn qualify(
     loaded: &Loaded,
     expectations: &[Expectation],
@@ -33,21 +33,21 @@ pub(crate) fn qualify(
     judgements: &mut [Judgement],
 ) {
     for judgement in judgements {
-        let doubt = doubt(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
-        let doubt = match (judgement.verdict, doubt) {
-            (Verdict::Held, Some(doubt)) | (Verdict::NotJudged, Some(doubt @ Doubt::NoQueues)) => doubt,
+        let caveat = doubt(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
+        let caveat = match (judgement.verdict, caveat) {
+            (Verdict::Held, Some(caveat)) | (Verdict::NotJudged, Some(caveat @ Doubt::NoQueues)) => caveat,
             _ => continue,
         };
         if doubts_affect_verdict(loaded) {
             judgement.verdict = Verdict::NotJudged;
-            judgement.because = doubt.with_advice();
+            judgement.because = caveat.with_advice();
         } else {
-            judgement.because = doubt.words().into();
+            judgement.because = caveat.words().into();
         }
     }
 }
 
-/// The named properties that a sampled run did not violate but cannot confirm, each with the reason.
+/// Returns the named properties that a sampled run did not violate but cannot confirm, each with the reason.
 pub(crate) fn unconfirmed_properties<'a>(
     loaded: &Loaded,
     expectations: impl Iterator<Item = &'a Expectation>,
@@ -58,34 +58,36 @@ pub(crate) fn unconfirmed_properties<'a>(
         return Vec::new();
     }
     let named = asserted_in(run, expectations.filter(|expectation| !is_all(expectation)));
-    let kept = named.into_iter().filter(|property| run.findings.get(property) == Some(&Finding::Held));
-    kept.filter_map(|property| {
+    let held = named.into_iter().filter(|property| run.findings.get(property) == Some(&Finding::Held));
+    held.filter_map(|property| {
         Some((property.name().into(), Doubt::of_properties(&setting.spec, &[property])?.with_advice()))
     })
     .collect()
 }
 
-/// Leaves out the sampled cases that cannot judge an expectation, provided that a case besides the baseline can.
+/// Drops the inconclusive judgements of sampled cases on a full-load metric, provided that an unsampled case other than
+/// the baseline covers it.
 pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], judgements: &mut Vec<Judgement>) {
-    let can_judge = |&number: &u32| sampled(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
+    let can_evaluate = |&number: &u32| sampled(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
     if loaded.base.has_cases() {
         for (expectation, number) in expectations.iter().zip(0..) {
-            if needs_full_load(expectation) && expectation.settings.iter().any(can_judge) {
-                let is_open =
+            if needs_full_load(expectation) && expectation.settings.iter().any(can_evaluate) {
+                let is_inconclusive =
                     |judgement: &Judgement| judgement.expectation == number && judgement.verdict == Verdict::NotJudged;
-                judgements.retain(|judgement| !is_open(judgement) || sampled(loaded, judgement.setting).is_none());
+                judgements
+                    .retain(|judgement| !is_inconclusive(judgement) || sampled(loaded, judgement.setting).is_none());
             }
         }
     }
 }
 
-/// The reason why [`skip_sampled_cases`] has left a setting out, if it may have.
+/// Returns the reason why [`skip_sampled_cases`] may have skipped a setting.
 pub(super) fn lacks_full_load(loaded: &Loaded, expectation: &Expectation, setting: u32) -> Option<String> {
     let lacks_load = sampled(loaded, setting).is_some() && needs_full_load(expectation);
     lacks_load.then(|| Doubt::NoQueues.words().into())
 }
 
-/// For each expectation, names the sampled cases that passed in spite of a doubt.
+/// Returns a notice for each expectation that lists the sampled cases which passed with a caveat.
 pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
@@ -97,25 +99,24 @@ pub(crate) fn notices(
         return notices;
     }
     for number in 0..expectations.len() as u32 {
-        let of_expectation: Vec<&Judgement> =
-            judgements.iter().filter(|judgement| judgement.expectation == number).collect();
-        let in_doubt = of_expectation
-            .iter()
-            .filter(|judgement| judgement.verdict == Verdict::Held && !judgement.because.is_empty());
-        let samples = in_doubt.map(|judgement| judgement.setting).filter(|setting| sampled(loaded, *setting).is_some());
-        let mut names: Vec<String> = samples.map(|setting| case_name(loaded, setting)).collect();
+        let matching: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.expectation == number).collect();
+        let with_caveat =
+            matching.iter().filter(|judgement| judgement.verdict == Verdict::Held && !judgement.because.is_empty());
+        let sampled_settings =
+            with_caveat.map(|judgement| judgement.setting).filter(|setting| sampled(loaded, *setting).is_some());
+        let mut names: Vec<String> = sampled_settings.map(|setting| case_name(loaded, setting)).collect();
         names.sort_unstable();
         names.dedup();
         if names.is_empty() {
             continue;
         }
 
-        let text = &of_expectation[0].text;
+        let text = &matching[0].text;
         let cases = truncated_list(names.iter().map(String::as_str), NAMED_MAX);
-        let passed = of_expectation.iter().filter(|judgement| judgement.verdict == Verdict::Held);
-        let mut doubts =
+        let passed = matching.iter().filter(|judgement| judgement.verdict == Verdict::Held);
+        let mut caveats =
             passed.filter_map(|judgement| doubt(loaded, &expectations[number as usize], judgement.setting, runs));
-        notices.push(if doubts.any(|doubt| matches!(doubt, Doubt::Rough)) {
+        notices.push(if caveats.any(|caveat| matches!(caveat, Doubt::Rough)) {
             format!("{text}: {} ({cases})", Doubt::Rough.words())
         } else {
             format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words())
@@ -147,8 +148,8 @@ fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Ru
         // A ratio or a difference can be off in either direction.
         Subject::Metric { query, versus: Some(versus), .. } => {
             let sides = [(setting, query), (versus.settings[index()?]?, &versus.query)];
-            sides.into_iter().find_map(|(at, query)| {
-                Doubt::about_bound(&query.metric, (BoundKind::CloseTo, 0.0), &bases(loaded, runs, at, query)?)
+            sides.into_iter().find_map(|(setting, query)| {
+                Doubt::about_bound(&query.metric, (BoundKind::CloseTo, 0.0), &bases(loaded, runs, setting, query)?)
             })
         }
         Subject::Metric { query, bounds, .. } => {
@@ -161,9 +162,9 @@ fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Ru
     }
 }
 
-/// What the value of each run rests on, if the setting is sampled.
+/// Returns the evidence behind each run's value, or `None` if the setting is not sampled.
 fn bases(loaded: &Loaded, runs: &dyn RunsWithFacts, setting: u32, query: &Query) -> Option<Vec<Basis>> {
     let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;
-    let of_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
-    Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
+    let basis_for_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
+    Some((0..runs.seeds(setting)).filter_map(basis_for_seed).collect())
 }

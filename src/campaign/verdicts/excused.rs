@@ -1,4 +1,4 @@
-//! Judges `"all"` without the properties that a [late write](crate::campaign::runs::late_writes) excuses.
+//! Evaluates `"all"`, exempting the properties that a [late write](crate::campaign::runs::late_writes) can violate.
 
 use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
 use crate::check;
@@ -10,7 +10,7 @@ pub(super) fn is_all(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Property { is_all: true, .. })
 }
 
-/// Judges `"all"` in each of its settings, without the properties that a run is excused from.
+/// Evaluates `"all"` in each of its settings. A property from which a run is exempt counts as held.
 pub(super) fn judge_all(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<Judgement> {
     check::evaluate(std::slice::from_ref(expectation), &Excused(runs))
 }

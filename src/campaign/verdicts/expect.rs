@@ -1,4 +1,4 @@
-//! Resolves a scenario's expectations into the form that is judged, replacing axis names with setting numbers.
+//! Resolves a scenario's expectations for evaluation, replacing axis names with setting numbers.
 
 use std::collections::BTreeSet;
 
@@ -18,27 +18,27 @@ use crate::scenario::names::{Select, Selector};
 use crate::scenario::sweep::points_of;
 use crate::scenario::{Loaded, Setting, spec};
 
-/// All expectations of a scenario that was read without errors, in their order.
+/// Resolves all expectations of a valid scenario, in order.
 ///
 /// # Errors
-/// Which expectation this build cannot ask, and why.
+/// Returns the index of an expectation that this build cannot evaluate, with the reason.
 pub fn expectations(loaded: &Loaded) -> Result<Vec<Expectation>, String> {
     let numbered = loaded.base.expect.iter().enumerate();
     numbered
-        .map(|(number, expectation)| resolve(loaded, expectation).map_err(|why| format!("expect.{number}: {why}")))
+        .map(|(index, expectation)| resolve(loaded, expectation).map_err(|error| format!("expect.{index}: {error}")))
         .collect()
 }
 
 fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectation, InputError> {
-    let named = loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
-    let settings: Vec<&Setting> = named.filter(|setting| exemption(expectation, &setting.spec).is_none()).collect();
+    let matching = loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
+    let settings: Vec<&Setting> = matching.filter(|setting| exemption(expectation, &setting.spec).is_none()).collect();
     let axes = &loaded.base.sweep.axes;
     let axis = expectation.along.as_ref().and_then(|along| axes.iter().find(|axis| axis.name == *along));
     let points = axis.map_or_else(Vec::new, |axis| {
-        let all = points_of(axis);
+        let axis_points = points_of(axis);
         let value = |setting: &&Setting| {
             let value = setting.values.iter().find(|value| value.axis == axis.name.0)?;
-            all.iter().position(|point| point.same_as(&value.value)).map(|point| point as u32)
+            axis_points.iter().position(|point| point.same_as(&value.value)).map(|point| point as u32)
         };
         settings.iter().map(|setting| value(setting).expect("each setting is at a point of each axis")).collect()
     });
@@ -60,55 +60,54 @@ fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) 
         let can_hold = |property: Property| {
             !matches!(property.standing_under(|threat| threats.has(threat)), Guarantee::CannotHold(_))
         };
-        let here = Property::ALL.iter().filter(|property| {
+        let selected = Property::ALL.iter().filter(|property| {
             if is_all {
                 threats.is_asserted(**property)
             } else {
                 property.name() == name && (must_break || can_hold(**property))
             }
         });
-        here.copied().collect()
+        selected.copied().collect()
     };
     Subject::Property { properties: settings.iter().map(asserted).collect(), is_all, must_break }
 }
 
-/// The properties that these expectations hold a run to.
+/// Returns the properties that these expectations assert for a run.
 pub(crate) fn asserted_in<'a>(
     run: &RunResult,
     expectations: impl IntoIterator<Item = &'a Expectation>,
 ) -> Vec<Property> {
-    let late = run.late_write();
+    let late_write = run.late_write();
     let mut asserted = Vec::new();
     for expectation in expectations {
         if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
             && let Some(index) = expectation.settings.iter().position(|setting| *setting == run.setting)
         {
-            asserted.extend(properties[index].iter().filter(|property| !(*is_all && late.excuses(**property))));
+            asserted.extend(properties[index].iter().filter(|property| !(*is_all && late_write.excuses(**property))));
         }
     }
     asserted
 }
 
-/// A property that a run was checked for.
+/// The result of checking one property in one run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Inspection {
     /// The property that was checked.
     pub property: Property,
-    /// Whether the property held, was violated or could not be judged.
+    /// Whether the property held, was violated or was inconclusive.
     pub finding: Finding,
-    /// Why it is not asserted, if it is not.
+    /// The reason why the property is not asserted; `None` if it is.
     pub not_asserted: Option<&'static str>,
 }
 
 impl Inspection {
-    /// Whether the property was violated in a run that does not assert it.
+    /// Returns whether the property was violated in a run that does not assert it.
     pub fn is_violated_unasserted(&self) -> bool {
         self.not_asserted.is_some() && matches!(self.finding, Finding::Violated { .. })
     }
 }
 
-/// The properties that a run was checked for, in the order of the reference: which of them are asserted, and why the
-/// others are not.
+/// Lists the properties checked in a run, in the order of the reference manual, with a reason for each unasserted one.
 pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
     let asserted = asserted_in(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
@@ -128,7 +127,7 @@ pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &R
 }
 
 fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, InputError> {
-    let resolved = written::resolve(expectation).map_err(|wrong| InputError::new(format!("{wrong:?}")))?;
+    let resolved = written::resolve(expectation).map_err(|error| InputError::new(format!("{error:?}")))?;
     let Resolved { metric, versus: other, bounds, within } =
         resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
     let region = expectation.region.as_ref().map(|region| format!("{REGION_PREFIX}{region}"));
@@ -156,11 +155,11 @@ fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting
                 Some(other) => other,
                 None => query.metric.clone(),
             };
-            let there =
+            let counterpart_number =
                 |setting: &&Setting| counterpart(&setting.values, versus, &loaded.settings).map(|other| other.number);
             Some(Box::new(Versus {
                 query: without_ignored_window(Query { metric, narrow }),
-                settings: settings.iter().map(there).collect(),
+                settings: settings.iter().map(counterpart_number).collect(),
                 comparison: versus.as_,
             }))
         }
@@ -174,25 +173,25 @@ fn without_ignored_window(mut query: Query) -> Query {
     query
 }
 
-/// The names of the nodes that a selector selects, or its own words if a name is selected in some settings only.
+/// Returns the names of the selected nodes, or the selector's own terms if a name is selected in only some settings.
 fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
     let Some(selector) = selector else { return Ok(None) };
-    let (mut names, mut others): (Vec<String>, BTreeSet<String>) = Default::default();
+    let (mut names, mut unselected): (Vec<String>, BTreeSet<String>) = Default::default();
     // Settings may have different nodes. A name that a run does not know selects nothing in that run.
     for setting in &loaded.settings {
         let name_table = NameTable::of(&setting.spec);
-        let chosen = name_table
+        let selected = name_table
             .nodes_of(selector)
             .ok_or_else(|| InputError::new("`node` is decided by chance or by the ring"))?;
-        for (at, node) in name_table.nodes.into_iter().enumerate() {
-            if !chosen.contains(&at) {
-                others.insert(node.name);
+        for (index, node) in name_table.nodes.into_iter().enumerate() {
+            if !selected.contains(&index) {
+                unselected.insert(node.name);
             } else if !names.contains(&node.name) {
                 names.push(node.name);
             }
         }
     }
-    Ok(Some(if names.iter().any(|name| others.contains(name)) {
+    Ok(Some(if names.iter().any(|name| unselected.contains(name)) {
         selector.0.iter().filter_map(selector_word).collect()
     } else {
         names

@@ -1,4 +1,4 @@
-//! The verdicts on a scenario's expectations, with the rules that `check::evaluate` cannot apply from metrics alone.
+//! Evaluates a scenario's expectations, adding the rules that `check::evaluate` cannot apply from metrics alone.
 
 pub(crate) mod bound_rule;
 pub(crate) mod checklist;

@@ -1,4 +1,4 @@
-//! The verdict on an expectation, which tells a pass from a property that was not tested.
+//! The decision on an expectation, which distinguishes a pass from a property that was never tested.
 
 use crate::campaign::runs::status::Status;
 use crate::check::Verdict;
@@ -7,7 +7,7 @@ use crate::encoding::keyed;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
     Passed,
-    /// No run could have violated the property, and the scenario lets that pass.
+    /// No run could have violated the property, and the scenario accepts that as a pass.
     NotTested,
     Inconclusive,
     Violated,
@@ -27,7 +27,7 @@ impl Decision {
         }
     }
 
-    /// What counts for the exit status.
+    /// Returns the verdict that determines the exit status.
     pub fn verdict(self) -> Verdict {
         match self {
             Decision::Passed | Decision::NotTested => Verdict::Held,
@@ -36,7 +36,7 @@ impl Decision {
         }
     }
 
-    /// `None` if nothing was tested.
+    /// Returns the corresponding status, or `None` if nothing was tested.
     pub fn status(self) -> Option<Status> {
         if self == Decision::NotTested {
             return None;
@@ -58,10 +58,10 @@ impl From<Verdict> for Decision {
 /// The decision on one expectation in one setting.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Ruling {
-    /// The expectation in words.
+    /// A description of the expectation.
     pub text: String,
     pub setting: u32,
     pub decision: Decision,
-    /// The sentence for users; empty for a plain pass.
+    /// The explanation shown to users; empty for a plain pass.
     pub because: String,
 }

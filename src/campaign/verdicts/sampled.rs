@@ -1,7 +1,7 @@
-//! The rule by which all commands decide what a sampled run can judge.
+//! Decides, for all commands, what a sampled (scaled-down) run can show.
 //!
-//! A sample can violate a bound. It cannot meet a bound with a metric that it does not measure, with a rough value, or
-//! with a count of zero that no guarantee backs.
+//! A sampled run can violate a bound. It cannot meet one with a metric that it does not measure, an imprecise value, or
+//! a count of zero that no guarantee backs.
 
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::facts::Facts;
@@ -16,7 +16,7 @@ use crate::scenario::spec::{DistSpec, Spec};
 /// The rule of three: if no event was seen, up to three are expected at 95 % confidence.
 const UNSEEN_EVENTS: f64 = 3.0;
 
-/// Why a sample does not show that a bound is met.
+/// The reason why a sampled run cannot show that a bound is met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Doubt {
     NoQueues,
@@ -31,39 +31,39 @@ pub(crate) enum Doubt {
 pub enum Basis {
     /// Enough events, or a guarantee.
     Sound,
-    /// No evidence: the value depends on queues, which a sample does not have.
+    /// No evidence: the value depends on queues, which a sampled run does not have.
     NoQueues,
-    /// Only few events, or keys that get too few writes.
+    /// Too few events, or keys with too few writes.
     Rough,
     /// Only the absence of an event that the configuration allows.
     NoEvent,
-    /// This number of simulated operations, none of which failed.
+    /// The number of simulated operations, none of which failed.
     NoFailure(f64),
-    /// Only a part of the load, while the full load may overload the cluster.
+    /// Only part of the load was simulated, and the full load may overload the cluster.
     LightLoad,
 }
 
 impl Doubt {
-    /// The reason why the sampled runs of one setting cannot show that a bound is met, if any.
+    /// Returns why the sampled runs of one setting cannot show that a bound is met, if they cannot.
     pub fn about_bound(metric: &Metric, (kind, limit): (BoundKind, f64), runs: &[Basis]) -> Option<Doubt> {
         let is_lower = matches!(kind, BoundKind::AtLeast | BoundKind::Above);
         let is_upper = matches!(kind, BoundKind::AtMost | BoundKind::Below);
-        // A bound that demands some harm is met as soon as a sample shows that harm.
-        let asks_for_harm = if metric.is_more_better() { is_upper } else { is_lower };
+        // A bound that requires harm is met as soon as a sampled run shows that harm.
+        let requires_harm = if metric.is_more_better() { is_upper } else { is_lower };
         let without_failure = |run: &Basis| if let Basis::NoFailure(count) = run { Some(*count) } else { None };
         match runs.iter().map(without_failure).sum::<Option<f64>>() {
             _ if runs.contains(&Basis::NoQueues) => Some(Doubt::NoQueues),
-            _ if runs.is_empty() || asks_for_harm => None,
+            _ if runs.is_empty() || requires_harm => None,
             _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
             _ if runs.contains(&Basis::LightLoad) => Some(Doubt::Overload),
-            // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
+            // Faults fail the same fraction of sampled operations, so enough of them can confirm a limit below 100 %.
             Some(operations) if !is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS => Some(Doubt::NoneSeen),
             None if runs.iter().all(|run| *run == Basis::NoEvent) => Some(Doubt::NoneSeen),
             _ => None,
         }
     }
 
-    /// The doubt about properties that an expectation names, and that no run has violated.
+    /// Returns the caveat, if any, for named properties that no run violated.
     pub fn of_properties(spec: &Spec, named: &[Property]) -> Option<Doubt> {
         if !is_sample(spec) || named.iter().all(|property| spec.guarantees_to(None, *property)) {
             return None;
@@ -85,7 +85,7 @@ impl Doubt {
     }
 }
 
-/// A query in a setting that is a sample.
+/// A query in a sampled setting.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct SampledQuery {
     query: Query,
@@ -95,37 +95,37 @@ pub(crate) struct SampledQuery {
 }
 
 impl SampledQuery {
-    /// `None` at full load.
+    /// Returns `None` if the setting runs at full load.
     pub fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
         if !is_sample(spec) {
             return None;
         }
-        let sample = spec.sample?.into();
+        let sample_factor = spec.sample?.into();
         let is_ruled_out = property_of(&query.metric)
             .is_some_and(|property| spec.guarantees_to(query.narrow.client.as_deref(), property));
-        // A drill that is sampled automatically is accompanied by one at full load, which would show an overload.
+        // An automatically sampled drill comes with one at full load, which would reveal an overload.
         let may_overload =
             doubts_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
-        Some(SampledQuery { query: query.clone(), sample, is_ruled_out, may_overload })
+        Some(SampledQuery { query: query.clone(), sample: sample_factor, is_ruled_out, may_overload })
     }
 
-    /// The evidence behind a run's value; `None` if the run had nothing to measure.
+    /// Returns the evidence behind a run's value, or `None` if the run had nothing to measure.
     pub fn basis(&self, run: &dyn Facts) -> Option<Basis> {
         let Query { metric, narrow } = &self.query;
         if metric.needs_full_load() {
             return Some(Basis::NoQueues);
         }
-        let is_flawless = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
+        let is_perfect = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
         let no_failure = |count: Metric| {
-            let real = run.for_bound(&count, narrow).and_then(MetricValue::number);
-            Basis::NoFailure(real.unwrap_or(0.0) / self.sample)
+            let full_scale_count = run.for_bound(&count, narrow).and_then(MetricValue::number);
+            Basis::NoFailure(full_scale_count.unwrap_or(0.0) / self.sample)
         };
         Some(match *metric {
             _ if self.may_overload => Basis::LightLoad,
-            Metric::Success(op) if is_flawless => no_failure(Metric::Count(op)),
-            Metric::MultiGetSuccess if is_flawless => no_failure(Metric::MultiGetCount),
-            _ if is_flawless && self.is_ruled_out => Basis::Sound,
-            _ if is_flawless && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
+            Metric::Success(op) if is_perfect => no_failure(Metric::Count(op)),
+            Metric::MultiGetSuccess if is_perfect => no_failure(Metric::MultiGetCount),
+            _ if is_perfect && self.is_ruled_out => Basis::Sound,
+            _ if is_perfect && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
             _ if run.is_rough(&self.query) => Basis::Rough,
             _ => Basis::Sound,
         })
@@ -136,7 +136,7 @@ pub(crate) fn is_sample(spec: &Spec) -> bool {
     spec.sample.is_some_and(|sample| sample > 1)
 }
 
-/// Whether a doubt makes a verdict inconclusive. A case that is sampled automatically, such as a long drill, has no
+/// Returns whether a caveat makes a verdict inconclusive. An automatically sampled case, such as a long drill, has no
 /// full-size run to fall back on, so it gets a notice instead.
 pub(crate) fn doubts_affect_verdict(loaded: &Loaded) -> bool {
     !loaded.base.has_cases() || loaded.base.sample.is_some()
@@ -161,7 +161,7 @@ fn counts_outcomes(metric: &Metric) -> bool {
     )
 }
 
-/// Whether operations can have to wait for each other anywhere.
+/// Returns whether operations can queue behind each other anywhere.
 fn has_limited_capacity(Spec { cluster, network, clients, .. }: &Spec) -> bool {
     let storage = &cluster.storage;
     cluster.cpu != Span::ZERO

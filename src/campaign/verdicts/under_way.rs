@@ -1,4 +1,4 @@
-//! Warns of a bound that holds in the window of a fault only because that lacks the operations which the fault interrupted.
+//! Warns when a bound holds in a fault's window only because the window excludes the operations in flight at its start.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::check::{Judgement, Verdict};
 use crate::measure::Metric;
 use crate::scenario::Loaded;
 
-/// For a bound in the window of the scenario's only fault: the same number in `during`.
+/// Returns the equivalent query for the window `during`, if the bound is on the window of the scenario's only fault.
 pub(super) fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     let spec = &loaded.base;
@@ -23,29 +23,36 @@ pub(super) fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -
 
     let mut faults = spec.script.iter().filter(|step| step.action.disturbs());
     let fault = faults.next()?;
-    let is_alone = faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none();
-    let is_its_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
+    let is_only_fault = faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none();
+    let is_fault_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
     let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
-    if is_alone && is_its_window && fault.repeat.is_none() { Some(Query { narrow, ..query.clone() }) } else { None }
+    if is_only_fault && is_fault_window && fault.repeat.is_none() {
+        Some(Query { narrow, ..query.clone() })
+    } else {
+        None
+    }
 }
 
-/// Warns of each bound that holds for the operations that arrive in a fault, but not with those that it interrupted.
+/// Warns about each bound that holds for operations arriving during a fault, but not once interrupted ones are
+/// included.
 pub(crate) fn notices(
     loaded: &Loaded,
     expectations: &[Expectation],
     runs: &dyn RunsWithFacts,
     judgements: &[Judgement],
 ) -> Vec<Notice> {
-    let notice = |(expectation, number): (&Expectation, u32)| {
-        let Subject::Metric { query: whole, .. } = &expectation.subject else { return None };
-        let widened = &with_those_under_way(loaded, expectation)?;
+    let notice = |(expectation, index): (&Expectation, u32)| {
+        let Subject::Metric { query: overall, .. } = &expectation.subject else { return None };
+        let widened_query = &with_those_under_way(loaded, expectation)?;
         let held =
-            judgements.iter().filter(|judgement| judgement.expectation == number && judgement.verdict == Verdict::Held);
+            judgements.iter().filter(|judgement| judgement.expectation == index && judgement.verdict == Verdict::Held);
         let held = BTreeSet::from_iter(held.map(|judgement| judgement.setting));
-        let mut judged = Clients { runs, expectation, whole, query: widened }.judge().into_iter();
-        judged.find(|judgement| judgement.verdict == Verdict::Broken && held.contains(&judgement.setting))?;
-        let metric = &whole.metric;
-        let fault = whole.narrow.window.as_deref()?;
+        let mut widened_judgements =
+            Clients { runs, expectation, whole: overall, query: widened_query }.judge().into_iter();
+        widened_judgements
+            .find(|judgement| judgement.verdict == Verdict::Broken && held.contains(&judgement.setting))?;
+        let metric = &overall.metric;
+        let fault = overall.narrow.window.as_deref()?;
         Some(format!(
             "the bound on {metric} holds `in {fault}` but not `in during`, which also has the operations that were under way \
              when the fault began"

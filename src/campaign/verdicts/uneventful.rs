@@ -1,7 +1,7 @@
-//! Runs that lack the number of a bound because nothing bad happened in them.
+//! Handles runs in which a bounded metric has no value because nothing went wrong.
 //!
-//! Without stale reads there is no age of stale reads, and without a fault no time to recover. The first meets any upper
-//! limit. The second says nothing about the cluster, so the other runs decide.
+//! A run without stale reads has no age of stale reads, which meets any upper limit. A run without a fault has no
+//! recovery time, which says nothing about the cluster, so the other runs decide.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use crate::scenario::Loaded;
 pub(crate) const NO_FAULT: &str = "no data, as no run had a fault for it to measure; add one to `script` or `chaos`";
 const NO_END: &str = "no data, as none of a run's faults ended; give a fault a `for` that ends within the run";
 
-/// A metric that a run has exactly if it had a fault.
+/// A metric that has a value if and only if the run had a fault.
 const SIGN_OF_FAULTS: Metric = Metric::FaultsUnhit;
 
-/// Why a run has no number.
+/// The reason why a run has no value for a metric.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Absence {
     NoEvent,
@@ -33,7 +33,7 @@ fn plain_query(expectation: &Expectation) -> Option<&Query> {
     }
 }
 
-/// For an upper limit on a metric that describes events: the count of these.
+/// Returns the query that counts a metric's events, if the expectation is an upper limit on such a metric.
 fn event_count(expectation: &Expectation) -> Option<Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     if !bounds.iter().all(|bound| matches!(bound.kind, BoundKind::Below | BoundKind::AtMost)) {
@@ -53,7 +53,7 @@ fn needs_a_fault(query: &Query) -> bool {
     has_window_of_faults || is_about_faults || is_recovery(&query.metric)
 }
 
-/// The facts that runs must keep for an expectation.
+/// Returns the facts that runs must record for an expectation.
 pub(super) fn facts(expectation: &Expectation) -> Vec<Fact> {
     let mut facts: Vec<_> = event_count(expectation).map(Fact::ForBound).collect();
     if plain_query(expectation).is_some_and(needs_a_fault) {
@@ -62,7 +62,7 @@ pub(super) fn facts(expectation: &Expectation) -> Vec<Fact> {
     facts
 }
 
-/// `None` if the run has the number, or lacks it for another reason.
+/// Returns why the run has no value, or `None` if it has one or lacks it for another reason.
 fn absence(loaded: &Loaded, expectation: &Expectation, run: &JudgedRun<'_>) -> Option<Absence> {
     let query = plain_query(expectation)?;
     if run.value(query) != Some(MetricValue::NothingToMeasure) {
@@ -87,51 +87,51 @@ fn absence(loaded: &Loaded, expectation: &Expectation, run: &JudgedRun<'_>) -> O
     }
 }
 
-/// Whether a run has no say in an expectation, since it had no fault.
+/// Returns whether a run is excluded from an expectation because it had no fault.
 pub(crate) fn is_left_out(loaded: &Loaded, expectation: &Expectation, run: &JudgedRun<'_>) -> bool {
     absence(loaded, expectation, run) == Some(Absence::NoFault)
 }
 
 #[derive(Clone, Copy)]
 struct Member {
-    /// Its index among all runs of its setting.
+    /// The run's index among all runs of its setting.
     seed: u32,
     absence: Option<Absence>,
 }
 
-/// The runs that decide one expectation.
+/// A view of the runs that count toward one expectation.
 pub(super) struct DecidingRuns<'a> {
     all: &'a dyn RunsWithFacts,
-    /// Only the settings that have a run without the number.
+    /// The included runs by setting. Only settings in which some run lacks the value have an entry.
     members: BTreeMap<u32, Vec<Member>>,
 }
 
 impl<'a> DecidingRuns<'a> {
-    pub fn new(loaded: &Loaded, expectation: &Expectation, all: &'a dyn RunsWithFacts) -> DecidingRuns<'a> {
-        let mut deciding = DecidingRuns { all, members: BTreeMap::new() };
+    pub fn new(loaded: &Loaded, expectation: &Expectation, all_runs: &'a dyn RunsWithFacts) -> DecidingRuns<'a> {
+        let mut relevant = DecidingRuns { all: all_runs, members: BTreeMap::new() };
         if facts(expectation).is_empty() {
-            return deciding;
+            return relevant;
         }
         let counts_runs = matches!(expectation.over, Some(Over::Some | Over::Share(_)));
         for &setting in &expectation.settings {
-            let mut members = Vec::new();
-            for seed in 0..all.seeds(setting) {
-                members.push(Member {
+            let mut included = Vec::new();
+            for seed in 0..all_runs.seeds(setting) {
+                included.push(Member {
                     seed,
-                    absence: absence(loaded, expectation, &JudgedRun { runs: all, setting, seed }),
+                    absence: absence(loaded, expectation, &JudgedRun { runs: all_runs, setting, seed }),
                 });
             }
-            if members.iter().all(|member| member.absence.is_none()) {
+            if included.iter().all(|run| run.absence.is_none()) {
                 continue;
             }
-            members.retain(|member| member.absence != Some(Absence::NoFault));
-            // Their zeros would lower the mean and the median of the others.
-            if !counts_runs && members.iter().any(|member| member.absence.is_none()) {
-                members.retain(|member| member.absence != Some(Absence::NoEvent));
+            included.retain(|run| run.absence != Some(Absence::NoFault));
+            // The zeros of runs without events would lower the mean and median of the others.
+            if !counts_runs && included.iter().any(|run| run.absence.is_none()) {
+                included.retain(|run| run.absence != Some(Absence::NoEvent));
             }
-            deciding.members.insert(setting, members);
+            relevant.members.insert(setting, included);
         }
-        deciding
+        relevant
     }
 
     pub fn are_all_runs(&self) -> bool {
@@ -139,19 +139,20 @@ impl<'a> DecidingRuns<'a> {
     }
 
     fn member(&self, setting: u32, seed: u32) -> Member {
-        self.members.get(&setting).map_or(Member { seed, absence: None }, |members| members[seed as usize])
+        self.members.get(&setting).map_or(Member { seed, absence: None }, |included| included[seed as usize])
     }
 
-    /// Turns a judgement of these runs into one of all runs.
+    /// Maps a judgement's run index back to all runs, and explains a verdict that is inconclusive for lack of faults
+    /// that end.
     pub fn restate(&self, judgement: &mut Judgement) {
-        let Some(members) = self.members.get(&judgement.setting) else { return };
-        judgement.broken_by = judgement.broken_by.map(|seed| members[seed as usize].seed);
+        let Some(included) = self.members.get(&judgement.setting) else { return };
+        judgement.broken_by = judgement.broken_by.map(|seed| included[seed as usize].seed);
         if judgement.verdict != Verdict::NotJudged {
             return;
         }
-        if members.is_empty() {
+        if included.is_empty() {
             judgement.because = NO_FAULT.into();
-        } else if members.iter().any(|member| member.absence == Some(Absence::EndlessFaults)) {
+        } else if included.iter().any(|run| run.absence == Some(Absence::EndlessFaults)) {
             judgement.because = NO_END.into();
         }
     }
@@ -159,15 +160,15 @@ impl<'a> DecidingRuns<'a> {
 
 impl Runs for DecidingRuns<'_> {
     fn seeds(&self, setting: u32) -> u32 {
-        self.members.get(&setting).map_or(self.all.seeds(setting), |members| members.len() as u32)
+        self.members.get(&setting).map_or(self.all.seeds(setting), |included| included.len() as u32)
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let member = self.member(setting, seed);
-        if member.absence == Some(Absence::NoEvent) {
+        let run = self.member(setting, seed);
+        if run.absence == Some(Absence::NoEvent) {
             return MetricValue::Number(0.0);
         }
-        self.all.value(setting, member.seed, query)
+        self.all.value(setting, run.seed, query)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {

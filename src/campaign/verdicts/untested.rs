@@ -1,7 +1,7 @@
-//! A property that an expectation names has not passed if no run could have violated it.
+//! Detects named properties that held only because no run could have violated them.
 //!
-//! If failures took the opportunity away, the verdict is inconclusive. If the workload never offers one, the field
-//! `untested` decides, and the reason says that nothing was tested.
+//! If failed operations removed the opportunity, the verdict is inconclusive. If the workload never offers one, the
+//! scenario field `untested` decides, and the reason says that nothing was tested.
 
 use super::ruling::Decision;
 use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
@@ -15,27 +15,27 @@ pub(crate) fn names_a_property(expectation: &Expectation) -> bool {
     matches!(expectation.subject, Subject::Property { is_all: false, must_break: false, .. })
 }
 
-/// The property that an expectation names, if it applies to this setting.
+/// Returns the property that an expectation names, if it applies to this setting.
 pub(crate) fn property_in(expectation: &Expectation, setting: u32) -> Option<Property> {
     let Subject::Property { properties, .. } = &expectation.subject else { return None };
     let index = names_a_property(expectation).then(|| expectation.settings.binary_search(&setting).ok())??;
     properties[index].first().copied()
 }
 
-/// What the runs of a setting together did that could have violated a property.
+/// Returns the union of the opportunities that a setting's runs had to violate properties.
 pub(crate) fn opportunities(runs: &dyn RunsWithFacts, setting: u32) -> Opportunities {
-    let of_runs = (0..runs.seeds(setting)).map(|seed| JudgedRun { runs, setting, seed }.opportunities());
-    of_runs.fold(Opportunities::default(), Opportunities::union)
+    let per_run = (0..runs.seeds(setting)).map(|seed| JudgedRun { runs, setting, seed }.opportunities());
+    per_run.fold(Opportunities::default(), Opportunities::union)
 }
 
-/// The expectations of some judgements, and the opportunities of each setting's runs.
+/// Checks judgements against the opportunities that each setting's runs had to violate their properties.
 pub(crate) struct Tested<'a> {
     pub expectations: &'a [Expectation],
     pub of_setting: &'a dyn Fn(u32) -> Opportunities,
 }
 
 impl Tested<'_> {
-    /// Why no run could have violated the property of a judgement that has passed, if none could.
+    /// Returns why the property of a passing judgement was not tested, or `None` if it was.
     fn gap(&self, judgement: &Judgement) -> Option<UntestedReason> {
         let expectation = self.expectations.get(judgement.expectation as usize);
         if judgement.verdict != Verdict::Held {
@@ -45,7 +45,7 @@ impl Tested<'_> {
         (self.of_setting)(judgement.setting).untested_reason(property)
     }
 
-    /// Gives the judgements of untested properties their verdicts and reasons.
+    /// Sets the verdict and reason of each judgement whose property was not tested.
     pub fn qualify(&self, loaded: &Loaded, judgements: &mut [Judgement]) {
         for judgement in judgements {
             let Some(untested) = self.gap(judgement) else { continue };
@@ -59,7 +59,7 @@ impl Tested<'_> {
         }
     }
 
-    /// The decision on a judgement that was qualified.
+    /// Returns the decision for a judgement that has been through [`Self::apply`].
     pub fn decision(&self, judgement: &Judgement) -> Decision {
         self.gap(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
     }

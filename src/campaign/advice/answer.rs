@@ -1,4 +1,4 @@
-//! Which settings meet all bounds, cheapest first.
+//! Determines which settings meet all bounds, and recommends the cheapest or best-ranked one.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -22,25 +22,27 @@ use crate::kernel::sort;
 use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 
 record! {
-    /// The settings of a sweep, judged by its bounds.
+    /// The settings of a sweep, evaluated against its bounds.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
+    #[doc(alias = "Recommendation")]
     pub struct Answer {
         /// The answer in one sentence.
         pub statement: String,
-        /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
-        /// them, if only the load varies, or if there are too few samples to rank them.
+        /// The number of the best-ranked setting that meets all bounds, one per load if the load varies. Empty if no
+        /// setting meets them, only the load varies, or there are too few samples to rank.
         pub best: Vec<usize>,
-        /// What orders the settings, in words; empty if they cost the same.
+        /// A description of the ranking; empty if all settings cost the same.
         pub order: String,
         pub bounds: Vec<Bound>,
-        /// Those that meet all bounds, then the undecided ones, then those that fail; each of them in `order`.
+        /// The passing settings, then the undecided, then the failing ones, each group ranked by `order`.
         pub settings: Vec<SettingFit>,
-        /// How sure the verdicts are.
+        /// Notes on the confidence of the verdicts.
         pub notes: Vec<String>,
-        /// In a sweep over load, between which loads the bounds break.
+        /// In a sweep over load, the loads between which the bounds start to fail.
         pub load_limits: Vec<LoadLimit> [Later],
-        /// What may make the answer too good, such as few seeds, or runs that end before a fault has recovered.
+        /// Reasons why the answer may be too optimistic, such as few seeds, or runs that end before recovery from a
+        /// fault.
         pub warnings: Vec<String> [Later],
         /// Whether no setting meets the bounds yet, and more seeds may change that. Since format 15.
         pub(crate) needs_more_seeds: bool [Sparse],
@@ -53,39 +55,40 @@ record! {
     /// The verdict on one setting.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
+    #[doc(alias = "SettingVerdict")]
     pub struct SettingFit {
-        /// Its number.
+        /// The setting's number.
         pub setting: usize,
-        /// `N=3 R=1 W=2`.
+        /// The setting's name, such as `N=3 R=1 W=2`.
         pub name: String,
-        /// The worst of its verdicts.
+        /// The worst verdict on any bound.
         pub fit: Fit,
         pub seeds: usize,
-        /// The bounds that it breaks, that are open, or that single runs violate.
+        /// A description of the bounds that fail, are undecided, or are violated by individual runs.
         pub text: String,
-        /// One for each of [`Answer::bounds`].
+        /// One verdict for each of [`Answer::bounds`].
         pub bounds: Vec<BoundFit>,
-        /// Whether a choice gave its seeds to another setting. Since format 8.
+        /// Whether `choose` spent the remaining seeds on another setting. Since format 8.
         pub(crate) unconfirmed: bool [Sparse],
-        /// The beginning of `text`, if that has several reasons. Since format 9.
+        /// The first reason in `text`, if it has several. Since format 9.
         pub(crate) first_reason: Option<String> [Sparse],
     }
 }
 
 impl SettingFit {
-    /// Whether the setting is undecided because `choose` spent the remaining seeds on another setting.
+    /// Returns whether the setting is undecided because `choose` spent the remaining seeds on another setting.
     pub fn is_unconfirmed(&self) -> bool {
         self.unconfirmed
     }
 }
 
 impl Answer {
-    /// The settings with this verdict, in order.
+    /// Returns the settings with this verdict, in order.
     pub fn with(&self, fit: Fit) -> impl Iterator<Item = &SettingFit> {
         self.settings.iter().filter(move |setting| setting.fit == fit)
     }
 
-    /// Passed if some setting meets the bounds, violated if all fail.
+    /// Returns `Passed` if some setting meets the bounds, `Violated` if all fail, and otherwise `Inconclusive`.
     pub(crate) fn status(&self) -> Status {
         match self.settings.first().map(|setting| setting.fit) {
             Some(Fit::Meets) => Status::Passed,
@@ -94,7 +97,7 @@ impl Answer {
         }
     }
 
-    /// Whether a setting meets the bounds that come from one expectation.
+    /// Returns whether a setting meets all bounds defined by one expectation.
     pub(crate) fn is_met(&self, expectation: usize, setting: usize) -> bool {
         let fits = self.fits(expectation, setting);
         !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
@@ -105,9 +108,9 @@ impl Answer {
     }
 
     fn fits(&self, expectation: usize, setting: usize) -> Vec<Fit> {
-        let Some(judged) = self.settings.iter().find(|judged| judged.setting == setting) else { return Vec::new() };
+        let Some(entry) = self.settings.iter().find(|entry| entry.setting == setting) else { return Vec::new() };
         let mut fits = Vec::new();
-        for (bound, verdict) in self.bounds.iter().zip(&judged.bounds) {
+        for (bound, verdict) in self.bounds.iter().zip(&entry.bounds) {
             if bound.expectation == expectation {
                 fits.push(verdict.fit);
             }
@@ -115,22 +118,22 @@ impl Answer {
         fits
     }
 
-    /// Whether the answer only says that there are too few seeds for a verdict.
+    /// Returns whether the answer only says that there are too few seeds for a verdict.
     pub(crate) fn has_too_few_seeds(&self) -> bool {
         self.status() == Status::Inconclusive
             && self.load_limits.is_empty()
-            && self.settings.iter().all(|judged| judged.seeds < SEEDS_MIN)
+            && self.settings.iter().all(|setting| setting.seeds < SEEDS_MIN)
     }
 
-    /// The setting to take: the first of [`Answer::best`].
+    /// Returns the recommended setting: the first of [`Answer::best`].
     pub fn choice(&self) -> Option<&SettingFit> {
         self.settings.iter().find(|setting| self.best.first() == Some(&setting.setting))
     }
 }
 
-/// Judges and ranks all settings, using all their runs.
+/// Evaluates and ranks all settings, using all their runs.
 pub(in crate::campaign) fn answer(
-    trial: &Trial<'_>,
+    test: &Trial<'_>,
     contenders: &[Contender],
     evidence: &Evidence,
     rank_by: Option<&RankBy>,
@@ -138,11 +141,11 @@ pub(in crate::campaign) fn answer(
     let ranking = Ranking::new(contenders, evidence, rank_by);
     let mut settings = Vec::new();
     let mut lacks_only_seeds = Vec::new();
-    for (setting, (contender, samples)) in contenders.iter().zip(&evidence.settings).enumerate() {
-        let analyses = trial.analyze(samples, Some(&evidence.latencies[setting]));
-        let seeds = samples.len();
-        let verdict = trial.verdict(&analyses, seeds);
-        let (text, first_reason) = trial.reasons(verdict, &analyses, samples);
+    for (setting, (contender, runs)) in contenders.iter().zip(&evidence.settings).enumerate() {
+        let analyses = test.analyze(runs, Some(&evidence.latencies[setting]));
+        let seeds = runs.len();
+        let verdict = test.verdict(&analyses, seeds);
+        let (text, first_reason) = test.reasons(verdict, &analyses, runs);
         lacks_only_seeds.push(analyses.iter().all(|analysis| !analysis.is_stuck || analysis.lacks_pooled_samples));
         let bounds = analyses.into_iter().map(|analysis| analysis.verdict).collect();
         settings.push(SettingFit {
@@ -162,7 +165,7 @@ pub(in crate::campaign) fn answer(
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
     });
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
-    let withheld = if lacks_samples(&settings, contenders, &first_cases, &ranking) {
+    let undersampled_query = if lacks_samples(&settings, contenders, &first_cases, &ranking) {
         rank_by.and_then(RankBy::query)
     } else {
         None
@@ -170,25 +173,25 @@ pub(in crate::campaign) fn answer(
     let only_load_varies = loads.len() > 1 && loads.len() == first_cases.len();
     // For each load, the best setting is the first that meets the bounds.
     let mut best = Vec::new();
-    if withheld.is_none() && !only_load_varies {
-        let mut served_loads = BTreeSet::new();
-        for judged in settings.iter().filter(|judged| judged.fit == Fit::Meets) {
-            if served_loads.insert(&contenders[judged.setting].load) {
-                best.push(judged.setting);
+    if undersampled_query.is_none() && !only_load_varies {
+        let mut seen_loads = BTreeSet::new();
+        for entry in settings.iter().filter(|entry| entry.fit == Fit::Meets) {
+            if seen_loads.insert(&contenders[entry.setting].load) {
+                best.push(entry.setting);
             }
         }
     }
 
-    let level = "95 % confidence; a failed operation counts as slow";
+    let confidence_note = "95 % confidence; a failed operation counts as slow";
     let unranked = if ranking.by.is_none() { rank_by.and_then(RankBy::query) } else { None };
     let unranked = unranked.map(|query| format!("settings are not ranked by {}: no data", subject(query)));
     let mut answer = Answer {
         statement: String::new(),
         best,
-        order: if withheld.is_some() { String::new() } else { ranking.order() },
-        bounds: trial.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
+        order: if undersampled_query.is_some() { String::new() } else { ranking.order() },
+        bounds: test.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
         settings,
-        notes: std::iter::once(level.to_string()).chain(unranked).collect(),
+        notes: std::iter::once(confidence_note.to_string()).chain(unranked).collect(),
         load_limits: Vec::new(),
         warnings: super::evidence::warnings(evidence),
         needs_more_seeds: false,
@@ -196,43 +199,43 @@ pub(in crate::campaign) fn answer(
     };
     let is_ranked = !answer.order.is_empty() && loads.len() <= 1 && first_cases.len() == contenders.len();
     if is_ranked && answer.with(Fit::Meets).next().is_none() {
-        answer.best_so_far = best_so_far(&answer, trial);
+        answer.best_so_far = best_so_far(&answer, test);
     }
     answer.needs_more_seeds = answer.status() == Status::Inconclusive
-        && answer.with(Fit::Undecided).any(|judged| lacks_only_seeds[judged.setting]);
-    answer.warnings.extend(failing_groups(&answer, trial, contenders, evidence));
+        && answer.with(Fit::Undecided).any(|entry| lacks_only_seeds[entry.setting]);
+    answer.warnings.extend(failing_groups(&answer, test, contenders, evidence));
     // With cases, a load limit would describe only one case, so none is reported.
     if first_cases.len() == contenders.len() {
         answer.load_limits = load_limits(&answer, contenders);
     }
     let is_guaranteed = is_met_by_guarantees(&answer, evidence);
     let mut per_candidate = answer.clone();
-    per_candidate.settings.retain(|judged| first_cases.contains(&judged.setting));
+    per_candidate.settings.retain(|entry| first_cases.contains(&entry.setting));
     answer.statement = match answer.load_limits.first() {
         Some(lowest) if only_load_varies && contenders.iter().all(Contender::has_only_load_axis) => lowest.text.clone(),
         _ => statement(
             &per_candidate,
-            trial,
+            test,
             &ranking,
             is_guaranteed,
             (loads.len() > 1, contenders.len() / first_cases.len().max(1)),
         ),
     };
-    if let Some(query) = withheld {
+    if let Some(query) = undersampled_query {
         let needed = with_commas(query.metric.samples_needed());
         answer.statement += &format!("; no winner: too few samples for {}, which needs {needed}", subject(query));
     }
-    answer.warnings.extend(fewest_measured_runs(&answer, trial, evidence).and_then(few_seeds));
+    answer.warnings.extend(fewest_measured_runs(&answer, test, evidence).and_then(few_seeds));
     answer
 }
 
-/// Among the settings that meet the bounds: the fewest runs in which a bound had anything to measure, which may be fewer
-/// than the seeds.
-fn fewest_measured_runs(answer: &Answer, trial: &Trial<'_>, evidence: &Evidence) -> Option<usize> {
+/// Returns the fewest runs in which any bound of a passing setting had anything to measure. This may be less than the
+/// number of seeds.
+fn fewest_measured_runs(answer: &Answer, test: &Trial<'_>, evidence: &Evidence) -> Option<usize> {
     let mut run_counts = Vec::new();
-    for judged in answer.with(Fit::Meets) {
-        for bound in (0..answer.bounds.len()).filter(|bound| !trial.requirements[*bound].is_about_nines()) {
-            let readings = evidence.settings[judged.setting].iter().map(|run| run.readings[bound]);
+    for entry in answer.with(Fit::Meets) {
+        for bound in (0..answer.bounds.len()).filter(|bound| !test.requirements[*bound].is_about_nines()) {
+            let readings = evidence.settings[entry.setting].iter().map(|run| run.readings[bound]);
             let needs_no_runs =
                 readings.clone().any(|reading| matches!(reading, Reading::Exempt | Reading::GuaranteedZero));
             if !needs_no_runs {
@@ -243,36 +246,37 @@ fn fewest_measured_runs(answer: &Answer, trial: &Trial<'_>, evidence: &Evidence)
     run_counts.into_iter().min()
 }
 
-/// Whether a setting that may meet the bounds has a rival, and too few samples to be ranked against it.
+/// Returns whether a setting that may meet the bounds has a competitor, but too few samples to be ranked against it.
 fn lacks_samples(
     settings: &[SettingFit],
     contenders: &[Contender],
     first_cases: &BTreeSet<usize>,
     ranking: &Ranking<'_>,
 ) -> bool {
-    let open = settings.iter().filter(|judged| judged.fit != Fit::Fails && first_cases.contains(&judged.setting));
-    let open: Vec<_> = open.map(|judged| judged.setting).collect();
-    let has_rival = |setting: usize| {
-        open.iter().any(|other| *other != setting && contenders[*other].load == contenders[setting].load)
+    let viable = settings.iter().filter(|entry| entry.fit != Fit::Fails && first_cases.contains(&entry.setting));
+    let viable: Vec<_> = viable.map(|entry| entry.setting).collect();
+    let has_competitor = |setting: usize| {
+        viable.iter().any(|other| *other != setting && contenders[*other].load == contenders[setting].load)
     };
-    open.iter().any(|setting| ranking.lacks_samples(*setting) && has_rival(*setting))
+    viable.iter().any(|setting| ranking.lacks_samples(*setting) && has_competitor(*setting))
 }
 
-/// Whether a setting is recommended, and all passing settings meet every bound by a guarantee of their configuration.
+/// Returns whether a setting is recommended, and all passing settings meet every bound by a guarantee of their
+/// configuration.
 fn is_met_by_guarantees(answer: &Answer, evidence: &Evidence) -> bool {
-    let is_guaranteed = |judged: &SettingFit| {
+    let is_guaranteed = |entry: &SettingFit| {
         let readings =
-            |bound: usize| evidence.settings[judged.setting].iter().map(|run| run.readings[bound]).collect::<Vec<_>>();
+            |bound: usize| evidence.settings[entry.setting].iter().map(|run| run.readings[bound]).collect::<Vec<_>>();
         (0..answer.bounds.len()).all(|bound| are_guaranteed_zeros(&readings(bound)))
     };
     !answer.bounds.is_empty() && answer.choice().is_some() && answer.with(Fit::Meets).all(is_guaranteed)
 }
 
-/// Warns of each recommended setting that meets the bounds overall although one group of clients fails them.
-fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], evidence: &Evidence) -> Vec<String> {
+/// Warns about each recommended setting that meets the bounds overall although one client group fails them.
+fn failing_groups(answer: &Answer, test: &Trial<'_>, contenders: &[Contender], evidence: &Evidence) -> Vec<String> {
     let best = cases::candidates(contenders).into_iter().filter(|cases| answer.best.contains(&cases[0]));
     let warning = |setting: usize| {
-        let groups = trial.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
+        let groups = test.failing_groups(&evidence.settings[setting], &evidence.latencies[setting]);
         if groups.is_empty() {
             return None;
         }
@@ -284,20 +288,20 @@ fn failing_groups(answer: &Answer, trial: &Trial<'_>, contenders: &[Contender], 
     best.filter_map(|cases| cases.into_iter().find_map(warning)).collect()
 }
 
-/// The first undecided setting whose values are within all bounds, and which more seeds may confirm.
-fn best_so_far(answer: &Answer, trial: &Trial<'_>) -> Option<usize> {
-    let is_within = |judged: &&SettingFit| {
-        let mut bounds = judged.bounds.iter().zip(trial.requirements);
+/// Returns the first undecided setting whose values are within all bounds, and which more seeds may confirm.
+fn best_so_far(answer: &Answer, test: &Trial<'_>) -> Option<usize> {
+    let is_within = |entry: &&SettingFit| {
+        let mut bounds = entry.bounds.iter().zip(test.requirements);
         // A note on an undecided bound says why more seeds would not help.
-        let may_meet = judged.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
+        let may_meet = entry.bounds.iter().all(|bound| bound.fit == Fit::Meets || bound.note.is_empty());
         may_meet && bounds.all(|(fit, bound)| fit.value.is_some_and(|value| bound.allows(value)))
     };
-    answer.with(Fit::Undecided).find(is_within).map(|judged| judged.setting)
+    answer.with(Fit::Undecided).find(is_within).map(|entry| entry.setting)
 }
 
 fn statement(
     answer: &Answer,
-    trial: &Trial<'_>,
+    test: &Trial<'_>,
     ranking: &Ranking<'_>,
     is_guaranteed: bool,
     (load_varies, cases): (bool, usize),
@@ -305,40 +309,40 @@ fn statement(
     let bounds = match answer.bounds.len() {
         1 => "the bound".to_string(),
         2 => "both bounds".into(),
-        all => format!("all {all} bounds"),
+        count => format!("all {count} bounds"),
     };
     let bounds = if cases > 1 { format!("{bounds} in all {cases} cases") } else { bounds };
     let bounds = if is_guaranteed { format!("{bounds}, by a guarantee") } else { bounds };
-    let [meeting, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
+    let [passing, undecided, _] = Fit::ALL.map(|fit| answer.with(fit).count());
     let has_order = !answer.order.is_empty() && !load_varies;
     // `choose` confirms only one setting per load, so it cannot say how many settings meet the bounds.
-    if trial.is_choice() && load_varies && !answer.best.is_empty() {
-        let names = truncated_list(answer.with(Fit::Meets).map(|judged| judged.name.as_str()), 4);
+    if test.is_choice() && load_varies && !answer.best.is_empty() {
+        let names = truncated_list(answer.with(Fit::Meets).map(|entry| entry.name.as_str()), 4);
         return format!("The first setting that meets {bounds}, for each load that has one: {names}");
     }
     if let Some(best) = answer.choice()
-        && (has_order || trial.is_choice())
+        && (has_order || test.is_choice())
     {
-        return choice_statement(answer, best, ranking, &bounds, trial.is_choice());
+        return choice_statement(answer, best, ranking, &bounds, test.is_choice());
     }
-    let all = pluralize(answer.settings.len(), "setting");
-    let seeds = answer.settings.iter().map(|judged| judged.seeds).max().unwrap_or(0);
-    let so_far = answer.settings.iter().find(|judged| Some(judged.setting) == answer.best_so_far);
-    let so_far = so_far.map_or(String::new(), |judged| format!("; best so far: {}", judged.name));
-    match (meeting, undecided) {
+    let total = pluralize(answer.settings.len(), "setting");
+    let seeds = answer.settings.iter().map(|entry| entry.seeds).max().unwrap_or(0);
+    let so_far = answer.settings.iter().find(|entry| Some(entry.setting) == answer.best_so_far);
+    let so_far = so_far.map_or(String::new(), |entry| format!("; best so far: {}", entry.name));
+    match (passing, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < SEEDS_MIN => {
             format!("No recommendation from {}, {SEEDS_MIN} are needed{so_far}", pluralize(seeds, "seed"))
         }
         (0, _) => {
-            format!("Undecided: {} of {all} may meet {bounds}{so_far}", with_commas(undecided as u64))
+            format!("Undecided: {} of {total} may meet {bounds}{so_far}", with_commas(undecided as u64))
         }
-        (1, _) => format!("1 of {all} meets {bounds}"),
-        _ => format!("{} of {all} meet {bounds}", with_commas(meeting as u64)),
+        (1, _) => format!("1 of {total} meets {bounds}"),
+        _ => format!("{} of {total} meet {bounds}", with_commas(passing as u64)),
     }
 }
 
-/// The sentence that names the recommended setting, and the settings that tie with it or may rank higher.
+/// Formats the sentence that names the recommended setting, and the settings that tie with it or may rank higher.
 fn choice_statement(
     answer: &Answer,
     best: &SettingFit,
@@ -346,11 +350,11 @@ fn choice_statement(
     bounds: &str,
     is_choice: bool,
 ) -> String {
-    let others = |fit: Fit, ordering: Ordering, words: &str| {
-        let others = answer.with(fit).filter(|judged| judged.setting != best.setting);
-        let others = others.filter(|judged| ranking.compare(judged.setting, best.setting) == ordering);
-        let names = truncated_list(others.map(|judged| judged.name.as_str()), 3);
-        if names.is_empty() { names } else { format!("; {words}: {names}") }
+    let others = |fit: Fit, ordering: Ordering, label: &str| {
+        let others = answer.with(fit).filter(|entry| entry.setting != best.setting);
+        let others = others.filter(|entry| ranking.compare(entry.setting, best.setting) == ordering);
+        let names = truncated_list(others.map(|entry| entry.name.as_str()), 3);
+        if names.is_empty() { names } else { format!("; {label}: {names}") }
     };
     let (claim, tied, ahead) = match ranking.by {
         Some(by) if by.counts_things() => (by.claim(best.setting, &best.name), "as few", "fewer"),
@@ -379,11 +383,11 @@ fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) {
         let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
-        let in_case = |text: String| {
+        let with_case_prefix = |text: String| {
             if text.is_empty() || fits[worst].is_unconfirmed() { text } else { format!("{case}{others}: {text}") }
         };
-        let text = in_case(text);
-        let first_reason = first_reason.map(in_case);
+        let text = with_case_prefix(text);
+        let first_reason = first_reason.map(with_case_prefix);
         for setting in settings {
             fits[setting].first_reason.clone_from(&first_reason);
             fits[setting].unconfirmed = unconfirmed;

@@ -1,4 +1,4 @@
-//! What the axes of a sweep mean for a comparison: which settings compete, and what they are called.
+//! Classifies the axes of a sweep to determine which settings compete, and names the settings.
 
 use super::load_axis::{LoadPoint, load_axis};
 use super::promise::Promise;
@@ -17,12 +17,13 @@ pub const CANDIDATES: &str = "nrw";
 pub(crate) const FITS: &str = "fit";
 pub(crate) const BEST_FIT: &str = "best";
 
-/// Whether the axis lists the equally good fits that `fit` wrote. As with load, the user cannot choose among them.
+/// Returns whether the axis lists the equally good fits that `fit` wrote. As with load, the user cannot choose among
+/// them.
 pub(crate) fn is_of_fits(axis: &Axis) -> bool {
     axis.name.0 == FITS && axis.points.iter().flatten().any(|point| point.label == BEST_FIT)
 }
 
-/// The fields that [`CANDIDATES`] sets.
+/// The fields that [`CANDIDATES_AXIS`] sets.
 pub const QUORUM_PATHS: [&str; 3] = ["cluster.replication.n", "cluster.replication.r", "cluster.replication.w"];
 
 /// What an axis varies.
@@ -40,7 +41,7 @@ impl Role {
     /// Classifies an axis by the scenario fields that it sets.
     pub fn of(axis: &Axis) -> Role {
         let paths =
-            || axis.path.as_deref().into_iter().chain(axis.points.iter().flatten().flat_map(|at| at.set.names()));
+            || axis.path.as_deref().into_iter().chain(axis.points.iter().flatten().flat_map(|point| point.set.names()));
         if axis.cases {
             Role::Other
         } else if paths().any(is_replication) {
@@ -65,7 +66,7 @@ pub struct AxisRole {
 }
 
 impl AxisRole {
-    /// One for each axis.
+    /// Classifies each axis.
     pub fn all(axes: &[Axis]) -> Vec<AxisRole> {
         axes.iter().map(axis_role).collect()
     }
@@ -84,14 +85,14 @@ fn axis_role(axis: &Axis) -> AxisRole {
 /// A setting, with the name, conditions and guarantees by which it is compared with other settings.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Contender {
-    /// `N=3 R=1 W=2`, and `axis=value` for other axes.
+    /// The name: `N=3 R=1 W=2`, and `axis=value` for other axes.
     pub name: String,
     /// The setting's values on the load axes, as `axis=value`.
     pub load: String,
     /// The axis values that two settings must share for one to dominate the other: the load and, if any axis varies N,
     /// R or W, the values of all remaining axes.
     pub conditions: String,
-    /// One for each group of clients.
+    /// The guarantees of each client group.
     pub promises: Vec<Promise>,
     /// The setting's position on the numeric load axis, if there is one.
     pub load_point: Option<LoadPoint>,
@@ -107,31 +108,36 @@ pub struct RequiredCase {
     pub label: String,
     /// The setting's values on the remaining axes, which identify the candidate.
     pub choice: String,
-    /// What the candidate is called.
+    /// The candidate's name.
     pub name: String,
 }
 
 impl Contender {
-    /// The setting with these labels, one for each axis.
-    pub fn new(axes: &[AxisRole], labels: &[String], replication: Replication, promises: Vec<Promise>) -> Contender {
+    /// Creates the contender for the setting with these labels, one per axis.
+    pub fn new(axes: &[AxisRole], labels: &[String], replication: Replication, guarantees: Vec<Promise>) -> Contender {
         let [r, w] = replication.labels();
-        Contender::with_quorum(axes, labels, [replication.n.to_string(), r, w], promises)
+        Contender::with_quorum(axes, labels, [replication.n.to_string(), r, w], guarantees)
     }
 
-    fn with_quorum(axes: &[AxisRole], labels: &[String], [n, r, w]: [String; 3], promises: Vec<Promise>) -> Contender {
-        let described = |is_wanted: &dyn Fn(&AxisRole) -> bool| {
+    fn with_quorum(
+        axes: &[AxisRole],
+        labels: &[String],
+        [n, r, w]: [String; 3],
+        guarantees: Vec<Promise>,
+    ) -> Contender {
+        let describe = |is_wanted: &dyn Fn(&AxisRole) -> bool| {
             let values = axes.iter().zip(labels).filter(|(axis, _)| is_wanted(axis));
             values.map(|(axis, label)| format!("{}={label}", axis.name)).collect::<Vec<_>>().join(" ")
         };
         let quorum =
             if axes.iter().any(|axis| axis.sets_only_quorums) { format!("N={n} R={r} W={w}") } else { String::new() };
-        let name = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums)).trim().to_string();
-        let candidate = format!("{quorum} {}", described(&|axis| !axis.sets_only_quorums && !axis.has_cases));
+        let name = format!("{quorum} {}", describe(&|axis| !axis.sets_only_quorums)).trim().to_string();
+        let candidate = format!("{quorum} {}", describe(&|axis| !axis.sets_only_quorums && !axis.has_cases));
         let cases = axes.iter().zip(labels).filter(|(axis, _)| axis.has_cases).map(|(_, label)| label.as_str());
         let case = if axes.iter().any(|axis| axis.has_cases) {
             Some(RequiredCase {
                 label: cases.collect::<Vec<_>>().join(" "),
-                choice: described(&|axis| !axis.has_cases),
+                choice: describe(&|axis| !axis.has_cases),
                 name: if candidate.trim().is_empty() { format!("N={n} R={r} W={w}") } else { candidate.trim().into() },
             })
         } else {
@@ -140,13 +146,13 @@ impl Contender {
         let varies_replication = axes.iter().any(|axis| axis.role == Role::Replication);
         Contender {
             name: if name.is_empty() { format!("N={n} R={r} W={w}") } else { name },
-            load: described(&|axis| axis.is_given),
-            conditions: described(&|axis| match axis.role {
+            load: describe(&|axis| axis.is_given),
+            conditions: describe(&|axis| match axis.role {
                 Role::Replication => false,
                 Role::Load => true,
                 Role::Other => varies_replication || axis.is_given,
             }),
-            promises,
+            promises: guarantees,
             load_point: None,
             case,
         }
@@ -155,16 +161,16 @@ impl Contender {
     /// Builds a contender for each setting of a scenario.
     ///
     /// # Errors
-    /// A setting passes validation but cannot be turned into a run configuration.
+    /// Fails if a setting passes validation but cannot be turned into a run configuration.
     pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, InputError> {
         let axes = &loaded.base.sweep.axes;
         let mut roles = AxisRole::all(axes);
         let load = load_axis(axes);
         // If all clients override the value that an axis sets, their N, R and W are equal at all its points, so name
         // the settings by the axis instead.
-        for (at, path) in QUORUM_PATHS.into_iter().enumerate() {
+        for (index, path) in QUORUM_PATHS.into_iter().enumerate() {
             if let Some(axis) = axes.iter().position(|axis| axis.path.as_deref() == Some(path))
-                && loaded.settings.iter().any(|setting| own_quorums(&setting.spec)[at].1)
+                && loaded.settings.iter().any(|setting| own_quorums(&setting.spec)[index].1)
             {
                 roles[axis].name = path.into();
                 roles[axis].sets_only_quorums = false;
@@ -173,7 +179,7 @@ impl Contender {
         let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES);
         let settings = loaded.settings.iter().map(|setting| {
             let config = build::run_config(&setting.spec, seed, &loaded.files)
-                .map_err(|wrong| InputError::new(wrong.join("\n")))?
+                .map_err(|errors| InputError::new(errors.join("\n")))?
                 .config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
             let quorum = if is_choice {
@@ -189,18 +195,18 @@ impl Contender {
 
     /// Describes the first guarantee in which this setting is weaker than `other`, if any.
     pub fn shortfall(&self, other: &Contender) -> Option<&'static str> {
-        self.promises.iter().zip(&other.promises).find_map(|(promise, other)| promise.shortfall(*other))
+        self.promises.iter().zip(&other.promises).find_map(|(guarantees, other)| guarantees.shortfall(*other))
     }
 
-    /// The largest N of any client group, and the sum of R + W over all groups.
+    /// Returns the largest N of any client group, and the sum of R + W over all groups.
     pub fn cost(&self) -> (u32, u32) {
-        let costs = self.promises.iter().map(|promise| promise.cost());
-        costs.fold((0, 0), |(copies, answers), cost| (copies.max(cost.0), answers + cost.1))
+        let costs = self.promises.iter().map(|guarantees| guarantees.cost());
+        costs.fold((0, 0), |(replicas, responses), cost| (replicas.max(cost.0), responses + cost.1))
     }
 }
 
-/// The cluster's N, R and W, as `choose` recommends them. A value that all clients override is shown as `own`, since it
-/// was never tested.
+/// Returns the cluster's N, R and W as `choose` recommends them. A value that all clients override is shown as `own`,
+/// because it was never tested.
 fn recommended(spec: &Spec, config: &RunConfig) -> [String; 3] {
     let replication = Replication::of_cluster(spec, config);
     let [r, w] = replication.labels();
@@ -212,7 +218,7 @@ fn recommended(spec: &Spec, config: &RunConfig) -> [String; 3] {
     quorum
 }
 
-/// Whether the axis sets only N, R and W and can be labelled by them. Labels that the user wrote are kept.
+/// Returns whether the axis sets only N, R and W and can be labelled by them. Labels that the user wrote are kept.
 fn sets_only_quorums(axis: &Axis) -> bool {
     let mut set = axis.points.iter().flatten().flat_map(|point| point.set.names());
     match &axis.path {

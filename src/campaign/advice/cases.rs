@@ -1,4 +1,4 @@
-//! Settings that differ only in their case are one candidate, which is as good as its worst case.
+//! Groups settings that differ only in their case into one candidate, which is rated by its worst case.
 
 use std::collections::BTreeMap;
 

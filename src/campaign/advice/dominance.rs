@@ -1,7 +1,7 @@
-//! Whether one setting is shown to be better than another, from the logarithms of their ratios, seed by seed.
+//! Tests whether one setting is significantly better than another, using log ratios paired by seed.
 //!
-//! Only the claim that something is better is corrected for the number of comparisons (Bonferroni). Conditions that must
-//! all hold need no correction (Berger 1982).
+//! Only the claim that a setting is better is corrected for the number of comparisons (Bonferroni). Conditions that
+//! must all hold need no correction (Berger 1982).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,34 +11,34 @@ use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::kernel::math::ln;
 use crate::measure::share::student_t_critical;
 
-/// Ratios up to this are no difference.
+/// The largest ratio that counts as no difference.
 pub const MARGIN: f64 = 1.05;
 
-/// The chance that any setting of a group is wrongly called better than another.
+/// The probability that any setting of a group is wrongly declared better than another.
 const ERROR: f64 = 0.05;
 
 /// A per-run measurement by which settings are compared. Lower is better.
 #[derive(Clone, Debug)]
 pub struct Criterion {
-    /// By setting, then by seed; NaN where there is none.
+    /// The logarithms by setting, then by seed; NaN if missing.
     logs: Vec<Vec<f64>>,
-    /// By setting; NaN where a seed is missing.
+    /// The mean logarithm by setting; NaN if a seed is missing.
     means: Vec<f64>,
     is_latency: bool,
 }
 
 impl Criterion {
-    /// A latency, which must be shown not to be worse.
+    /// Creates a latency criterion, in which a dominating setting must be shown not to be worse.
     pub fn latency(times: &Numbers) -> Criterion {
         // The resolution of virtual time, so that operations that take no time compare as equal.
         const NANOSECOND: f64 = 1e-6;
         Criterion::new(times, |time, _| time.max(NANOSECOND), true)
     }
 
-    /// A criterion for the share of harmed operations. `operations` has the total of each seed. One harmed operation is
-    /// added to each share, so that a share of zero has a logarithm.
-    pub fn harm(shares: &Numbers, operations: &[u64]) -> Criterion {
-        Criterion::new(shares, |share, seed| share + 1.0 / operations[seed].max(1) as f64, false)
+    /// Creates a criterion for the fraction of harmed operations. `operations` has each seed's total. One harmed
+    /// operation is added to each fraction, so that zero has a logarithm.
+    pub fn harm(fractions: &Numbers, operations: &[u64]) -> Criterion {
+        Criterion::new(fractions, |fraction, seed| fraction + 1.0 / operations[seed].max(1) as f64, false)
     }
 
     fn new(numbers: &Numbers, positive: impl Fn(f64, usize) -> f64, is_latency: bool) -> Criterion {
@@ -54,7 +54,7 @@ impl Criterion {
 pub struct Contest {
     criteria: Vec<Criterion>,
     tail: f64,
-    /// Student's t for "not worse" and for "better", by the number of seeds.
+    /// Cached critical values of Student's t for "not worse" and "better", by number of seeds.
     thresholds: RefCell<BTreeMap<usize, [f64; 2]>>,
 }
 
@@ -74,26 +74,26 @@ impl Contest {
         Contest { criteria, tail: ERROR / comparisons.max(1) as f64, thresholds: RefCell::default() }
     }
 
-    /// The sum of a setting's mean logarithms. Settings with a low score are the likeliest to dominate.
+    /// Returns the sum of a setting's mean logarithms. Settings with a low score are the most likely to dominate.
     pub fn score(&self, setting: usize) -> f64 {
         self.criteria.iter().map(|criterion| criterion.means[setting]).filter(|mean| !mean.is_nan()).sum()
     }
 
-    /// The criteria in which `leader` is significantly better than `other`. Empty unless all latencies of `leader`
-    /// are shown not to be worse.
+    /// Returns the criteria in which `leader` is significantly better than `other`. Empty unless all latencies of
+    /// `leader` are shown not to be worse.
     pub fn leads(&self, leader: usize, other: usize) -> Vec<Lead> {
         let margin = ln(MARGIN);
-        // The means rule out most pairs of a large sweep without a look at their seeds.
+        // The means rule out most pairs of a large sweep without examining individual seeds.
         let gap = |criterion: &Criterion| criterion.means[other] - criterion.means[leader];
         if self.criteria.iter().any(|criterion| criterion.is_latency && gap(criterion) < -margin)
             || self.criteria.iter().all(|criterion| gap(criterion) <= margin)
         {
             return Vec::new();
         }
-        let mut leads = Vec::new();
-        for (at, criterion) in self.criteria.iter().enumerate() {
+        let mut advantages = Vec::new();
+        for (index, criterion) in self.criteria.iter().enumerate() {
             let ratios =
-                criterion.logs[other].iter().zip(&criterion.logs[leader]).map(|(other, of_leader)| other - of_leader);
+                criterion.logs[other].iter().zip(&criterion.logs[leader]).map(|(other, leader_log)| other - leader_log);
             let ratios: Vec<f64> = ratios.filter(|ratio| !ratio.is_nan()).collect();
             let paired = if ratios.len() >= SEEDS_MIN {
                 Some((mean_and_error(&ratios), self.thresholds(ratios.len())))
@@ -105,9 +105,9 @@ impl Contest {
                 return Vec::new();
             }
             let better = paired.filter(|((mean, error), [_, t])| *mean > margin && *mean > t * error);
-            leads.extend(better.map(|((log_ratio, _), _)| Lead { criterion: at, log_ratio }));
+            advantages.extend(better.map(|((log_ratio, _), _)| Lead { criterion: index, log_ratio }));
         }
-        leads
+        advantages
     }
 
     fn thresholds(&self, seeds: usize) -> [f64; 2] {
@@ -119,34 +119,34 @@ impl Contest {
     }
 }
 
-/// For each setting, the indices of the settings that dominate it by `criteria` alone; lower values are better. A
+/// Returns the indices of the settings that dominate each setting by `criteria` alone; lower values are better. A
 /// criterion that contains a zero is treated as a harm, and any other as a latency.
 pub fn dominators(criteria: &[Numbers], settings: usize) -> Vec<Vec<usize>> {
     let (harms, latencies): (Vec<&Numbers>, Vec<&Numbers>) =
-        criteria.iter().partition(|all| values(all).contains(&0.0));
-    let contest = Contest::new(
+        criteria.iter().partition(|numbers| values(numbers).contains(&0.0));
+    let comparison = Contest::new(
         latencies.into_iter().map(Criterion::latency).chain(harms.iter().copied().map(harm_criterion)).collect(),
         settings,
     );
     let dominates = |leader: usize, other: usize| {
-        harms.iter().all(|shares| total(shares, leader) <= MARGIN * total(shares, other))
-            && !contest.leads(leader, other).is_empty()
+        harms.iter().all(|fractions| total(fractions, leader) <= MARGIN * total(fractions, other))
+            && !comparison.leads(leader, other).is_empty()
     };
     (0..settings).map(|other| (0..settings).filter(|leader| dominates(*leader, other)).collect()).collect()
 }
 
-/// The smallest share stands for one event, since the numbers of operations are not known.
-fn harm_criterion(shares: &Numbers) -> Criterion {
-    let least = values(shares).into_iter().filter(|share| *share > 0.0).fold(1.0, f64::min);
-    Criterion::harm(shares, &vec![(1.0 / least) as u64; shares.iter().map(Vec::len).max().unwrap_or(0)])
+/// Treats the smallest nonzero fraction as one event, because the operation counts are unknown.
+fn harm_criterion(fractions: &Numbers) -> Criterion {
+    let smallest = values(fractions).into_iter().filter(|fraction| *fraction > 0.0).fold(1.0, f64::min);
+    Criterion::harm(fractions, &vec![(1.0 / smallest) as u64; fractions.iter().map(Vec::len).max().unwrap_or(0)])
 }
 
 fn values(numbers: &Numbers) -> Vec<f64> {
     numbers.iter().flatten().flatten().copied().collect::<Vec<f64>>()
 }
 
-fn total(shares: &Numbers, setting: usize) -> f64 {
-    shares[setting].iter().flatten().sum::<f64>()
+fn total(fractions: &Numbers, setting: usize) -> f64 {
+    fractions[setting].iter().flatten().sum::<f64>()
 }
 
 #[cfg(test)]

@@ -28,33 +28,33 @@ pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
 /// The measurements of one run that the advice uses.
 #[derive(Clone, Debug, Default)]
 pub struct Sample {
-    /// Its seed.
+    /// The run's seed.
     pub seed: u64,
-    /// Whether the simulator failed in it.
+    /// Whether the simulator failed in this run.
     pub failed: bool,
-    /// In the order of [`HarmKind::ALL`].
+    /// The harm counts, in the order of [`HarmKind::ALL`].
     pub harms: [Events; 3],
     /// The number of occurrences of permanent harms other than those in `harms`.
     pub(super) other_damage: u64,
-    /// The share of operations that failed in the worst fault, as in [`Row`].
+    /// The failure rate in the worst fault, as in [`Row`].
     pub unavailability: Option<f64>,
     /// The run's measurement for each requirement.
     pub readings: Vec<Reading>,
-    /// The run's reading for each part (a region or a group of clients) of each requirement.
+    /// The run's reading for each client subset (region or group) of each requirement.
     pub(super) parts: Vec<Vec<Reading>>,
-    /// The weights and samples that some readings need for pooling, each with the number of its requirement and part.
+    /// The weights and samples that some readings need for pooling, keyed by requirement and subset index.
     pooling: Vec<((usize, Option<usize>), RunPart)>,
     pub(super) strain: CapacityUse,
     /// The metric that settings are ranked by.
     rank: Option<Box<RunPart>>,
     /// The name of a fault that outlasted the load, as in [`Row`].
     pub unrecovered: Option<String>,
-    /// The number of real operations that each simulated operation stands for.
+    /// The number of real operations that each simulated operation represents.
     pub(super) sample: u64,
     latencies: Percentiles,
 }
 
-/// By window, kind of operation and percentile; NaN where there is none, which takes half the memory of an option.
+/// Latencies by window, operation and percentile. Missing values are NaN, which takes half the memory of an `Option`.
 #[derive(Clone, Copy, Debug)]
 struct Percentiles([[[f64; 3]; OPS.len()]; 2]);
 
@@ -89,28 +89,29 @@ impl Sample {
         }
     }
 
-    pub(super) fn pooling(&self, bound: usize, part: Option<usize>) -> Option<&RunPart> {
-        self.pooling.iter().find(|(of, _)| *of == (bound, part)).map(|(_, found)| found)
+    pub(super) fn pooling(&self, bound: usize, subset: Option<usize>) -> Option<&RunPart> {
+        self.pooling.iter().find(|(key, _)| *key == (bound, subset)).map(|(_, input)| input)
     }
 
-    /// The counts of one harm; `None` if the run did not measure it or had no operation that it could affect.
+    /// Returns the counts of one harm, or `None` if the run did not measure it or had no operation that it could
+    /// affect.
     pub fn harm(&self, kind: HarmKind) -> Option<Events> {
         Some(self.harms[kind as usize]).filter(|events| events.operations > 0)
     }
 
-    /// One of the [`Latencies`], in milliseconds.
+    /// Returns one of the [`ComparedLatencies`], in milliseconds.
     pub fn latency(&self, window: &str, metric: &Metric) -> Option<f64> {
         let (op, stat) = &OpClass::from_latency_metric(metric)?;
-        let of_window = &self.latencies.0[WINDOWS.iter().position(|known| *known == window)?];
-        let of_op = &of_window[OPS.iter().position(|known| known == op)?];
-        Some(of_op[STATS.iter().position(|known| known == stat)?]).filter(|time| !time.is_nan())
+        let by_op = &self.latencies.0[WINDOWS.iter().position(|other| *other == window)?];
+        let by_percentile = &by_op[OPS.iter().position(|other| other == op)?];
+        Some(by_percentile[STATS.iter().position(|other| other == stat)?]).filter(|time| !time.is_nan())
     }
 }
 
 /// The measurements of all runs of a sweep, on which the advice is based.
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
-    /// By the number of the setting, then by seed.
+    /// The runs, indexed by setting number and sorted by seed.
     pub settings: Vec<Vec<Sample>>,
     /// The pooled percentiles, by setting.
     pub latencies: Vec<Vec<Latency>>,
@@ -128,16 +129,16 @@ pub struct Questions<'a> {
 }
 
 impl Questions<'_> {
-    /// The percentiles that have a bound.
+    /// Returns the distinct percentiles that have a bound.
     fn percentiles(&self) -> Vec<Percentile> {
-        let mut all = Vec::new();
-        let parts = self.requirements.iter().flat_map(|whole| &whole.parts).map(|(_, part)| part);
-        for percentile in self.requirements.iter().chain(parts).filter_map(Requirement::percentile) {
-            if !all.contains(percentile) {
-                all.push(percentile.clone());
+        let mut percentiles = Vec::new();
+        let subsets = self.requirements.iter().flat_map(|requirement| &requirement.parts).map(|(_, subset)| subset);
+        for percentile in self.requirements.iter().chain(subsets).filter_map(Requirement::percentile) {
+            if !percentiles.contains(percentile) {
+                percentiles.push(percentile.clone());
             }
         }
-        all
+        percentiles
     }
 }
 
@@ -150,24 +151,24 @@ impl Evidence {
     }
 
     /// Reads the runs of `aggregate` that are not yet in the evidence. Returns the settings that gained runs.
-    pub(crate) fn catch_up(&mut self, aggregate: &Aggregate, questions: Questions<'_>) -> io::Result<Vec<usize>> {
-        let rank = questions.rank_by.and_then(RankBy::query);
-        let mut queries = questions.requirements.iter().filter_map(Requirement::query).chain(rank);
+    pub(crate) fn catch_up(&mut self, aggregate: &Aggregate, request: Questions<'_>) -> io::Result<Vec<usize>> {
+        let rank = request.rank_by.and_then(RankBy::query);
+        let mut queries = request.requirements.iter().filter_map(Requirement::query).chain(rank);
         let needs_latencies = queries.any(|query| query.metric.pooled_from().is_some());
-        let none = Distributions::default();
-        let needs_whole_row = rank.is_some() || questions.requirements.iter().any(Requirement::needs_whole_row);
+        let empty = Distributions::default();
+        let needs_whole_row = rank.is_some() || request.requirements.iter().any(Requirement::needs_whole_row);
         let mut changed = Vec::new();
         for setting in 0..self.settings.len() {
-            let known = self.settings[setting].len();
+            let previous_count = self.settings[setting].len();
             for run in aggregate.runs_of(setting as u32) {
                 if self.settings[setting].binary_search_by_key(&run.seed, |sample| sample.seed).is_err() {
                     let latencies = needs_latencies.then(|| aggregate.latencies(run)).transpose()?;
                     let row = if needs_whole_row { aggregate.whole_row(run) } else { aggregate.row(run) }?;
-                    self.add(run, &row, latencies.as_deref().unwrap_or(&none), questions);
+                    self.add(run, &row, latencies.as_deref().unwrap_or(&empty), request);
                 }
             }
-            if self.settings[setting].len() > known {
-                self.rank(setting, aggregate.distributions(setting as u32), questions);
+            if self.settings[setting].len() > previous_count {
+                self.rank(setting, aggregate.distributions(setting as u32), request);
                 changed.push(setting);
             }
         }
@@ -179,10 +180,10 @@ impl Evidence {
         &mut self,
         aggregate: &Aggregate,
         setting: usize,
-        questions: Questions<'_>,
+        request: Questions<'_>,
         tail: f64,
     ) -> io::Result<()> {
-        self.latencies[setting] = latency::of_setting(aggregate, setting as u32, &questions.percentiles(), tail)?;
+        self.latencies[setting] = latency::of_setting(aggregate, setting as u32, &request.percentiles(), tail)?;
         Ok(())
     }
 
@@ -190,77 +191,87 @@ impl Evidence {
     pub(crate) fn from_aggregate(
         aggregate: &Aggregate,
         settings: usize,
-        questions: Questions<'_>,
+        request: Questions<'_>,
         tail: f64,
     ) -> io::Result<Evidence> {
         let mut evidence = Evidence::new(settings);
-        for setting in evidence.catch_up(aggregate, questions)? {
-            evidence.pool(aggregate, setting, questions, tail)?;
+        for setting in evidence.catch_up(aggregate, request)? {
+            evidence.pool(aggregate, setting, request, tail)?;
         }
         Ok(evidence)
     }
 
-    /// Adds a run, if there is such a setting.
-    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, questions: Questions<'_>) {
-        let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
-        let Questions { requirements, rank_by } = questions;
+    /// Adds a run, unless its setting is out of range.
+    pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, request: Questions<'_>) {
+        let Some(runs) = self.settings.get_mut(run.setting as usize) else { return };
+        let Questions { requirements, rank_by } = request;
         let read = |requirement: &Requirement| requirement.read(run, row, latencies);
         let mut rank = None;
         if let Some(query) = rank_by.and_then(RankBy::query)
             && run.failed.is_none()
         {
             let mut part = RunPart::of_row(query, run.seed, row, latencies);
-            // A percentile of latency is pooled from the distributions of the setting.
+            // A latency percentile is pooled from the setting's distributions instead.
             if Percentile::from_query(query).is_some() {
                 part.samples = None;
             }
             rank = Some(Box::new(part));
         }
 
-        let mut sample = Sample {
+        let mut measurements = Sample {
             readings: requirements.iter().map(read).collect(),
-            parts: requirements.iter().map(|whole| whole.parts.iter().map(|(_, part)| read(part)).collect()).collect(),
+            parts: requirements
+                .iter()
+                .map(|overall| overall.parts.iter().map(|(_, part)| read(part)).collect())
+                .collect(),
             strain: CapacityUse::from_run(run, row),
             rank,
             ..Sample::from_run(run, row)
         };
-        for (bound, whole) in requirements.iter().enumerate() {
-            let parts = whole.parts.iter().enumerate().map(|(at, (_, part))| (Some(at), part, sample.parts[bound][at]));
-            for (at, requirement, reading) in [(None, whole, sample.readings[bound])].into_iter().chain(parts) {
-                sample
+        for (bound, overall) in requirements.iter().enumerate() {
+            let subsets = overall
+                .parts
+                .iter()
+                .enumerate()
+                .map(|(index, (_, part))| (Some(index), part, measurements.parts[bound][index]));
+            for (index, requirement, reading) in
+                [(None, overall, measurements.readings[bound])].into_iter().chain(subsets)
+            {
+                measurements
                     .pooling
-                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|part| ((bound, at), part)));
+                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|part| ((bound, index), part)));
             }
         }
-        samples.insert(samples.partition_point(|other| other.seed < run.seed), sample);
+        runs.insert(runs.partition_point(|other| other.seed < run.seed), measurements);
     }
 
-    fn rank(&mut self, setting: usize, all: Option<&Distributions>, questions: Questions<'_>) {
-        let Some(query) = questions.rank_by.and_then(RankBy::query) else { return };
-        let pooled =
-            Percentile::from_query(query).zip(all).and_then(|(percentile, all)| Latency::cell_of(&percentile, all));
-        let runs: Vec<_> = self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()).collect();
+    fn rank(&mut self, setting: usize, merged: Option<&Distributions>, request: Questions<'_>) {
+        let Some(query) = request.rank_by.and_then(RankBy::query) else { return };
+        let pooled = Percentile::from_query(query)
+            .zip(merged)
+            .and_then(|(percentile, merged)| Latency::cell_of(&percentile, merged));
+        let runs: Vec<_> = self.settings[setting].iter().filter_map(|run| run.rank.as_deref().cloned()).collect();
         self.ranks[setting] =
             pooled.unwrap_or_else(|| reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }));
     }
 }
 
-/// The pooled percentile of all clients in a window, if it was estimated and has enough operations.
+/// Returns the pooled percentile of all clients in a window, if it was estimated and has enough operations.
 pub(crate) fn pooled_in<'a>(latencies: &'a [Latency], window: &str, metric: &Metric) -> Option<&'a Latency> {
     latencies.iter().find(|latency| {
         let Percentile { population, metric: measured, .. } = &latency.percentile;
-        let is_there = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();
-        measured == metric && is_there && latency.has_samples()
+        let is_match = population.window.as_deref().unwrap_or(ALL) == window && population.client.is_none();
+        measured == metric && is_match && latency.has_samples()
     })
 }
 
-/// The latencies by which runs are compared: of reads and of writes, the highest percentile that all runs have.
+/// The latencies by which runs are compared: for reads and for writes, the highest percentile that all runs have.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Latencies {
     /// [`BEFORE`] if that window has enough operations, since timeouts during a fault would hide the normal latency.
     /// Otherwise [`ALL`].
     pub window: &'static str,
-    /// At most one each of multi-gets, reads and writes.
+    /// At most one metric each for multi-gets, reads and writes.
     pub metrics: Vec<Metric>,
     /// Notes on percentiles that have too few samples, and on the percentile used instead.
     pub notes: Vec<String>,
@@ -269,29 +280,29 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the window and the percentiles that all runs of these settings have.
     pub fn common_to(settings: &[impl AsRef<[Sample]>]) -> Latencies {
-        let samples: Vec<_> = settings.iter().flat_map(AsRef::as_ref).filter(|sample| !sample.failed).collect();
-        let has_any =
-            |op: OpClass| samples.iter().any(|sample| sample.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
+        let runs: Vec<_> = settings.iter().flat_map(AsRef::as_ref).filter(|run| !run.failed).collect();
+        let has_any = |op: OpClass| runs.iter().any(|run| run.latency(ALL, &op.latency_metric(Stat::P50)).is_some());
         let writes = if has_any(MetricOp::Put.into()) { MetricOp::Put } else { MetricOp::Update };
         let ops: Vec<OpClass> =
             [OpClass::MultiGet, MetricOp::Get.into(), writes.into()].into_iter().filter(|op| has_any(*op)).collect();
-        let known =
-            |window: &str| ops.iter().filter(|op| highest_common_percentile(&samples, window, **op).is_some()).count();
-        let window = if known(BEFORE) >= known(ALL).max(1) { BEFORE } else { ALL };
-        let mut found = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
+        let comparable_count =
+            |window: &str| ops.iter().filter(|op| highest_common_percentile(&runs, window, **op).is_some()).count();
+        let window = if comparable_count(BEFORE) >= comparable_count(ALL).max(1) { BEFORE } else { ALL };
+        let mut compared = Latencies { window, metrics: Vec::new(), notes: Vec::new() };
         for op in ops.iter().copied() {
-            let stat = highest_common_percentile(&samples, window, op);
-            let word = op.as_str();
-            found.metrics.extend(stat.map(|stat| op.latency_metric(stat)));
-            found.notes.extend(match stat {
+            let stat = highest_common_percentile(&runs, window, op);
+            let op_name = op.as_str();
+            compared.metrics.extend(stat.map(|stat| op.latency_metric(stat)));
+            compared.notes.extend(match stat {
                 Some(Stat::P999) => None,
-                Some(stat) => {
-                    Some(format!("{} of {word}s is used: single runs have too few samples for P99.9", percentile(stat)))
-                }
-                None => Some(format!("the latency of {word}s is not compared: too few samples in some runs")),
+                Some(stat) => Some(format!(
+                    "{} of {op_name}s is used: single runs have too few samples for P99.9",
+                    percentile(stat)
+                )),
+                None => Some(format!("the latency of {op_name}s is not compared: too few samples in some runs")),
             });
         }
-        found
+        compared
     }
 
     /// Describes the window in which the latencies are measured.
@@ -300,7 +311,7 @@ impl Latencies {
     }
 }
 
-/// The name of one of the percentiles of [`Latencies`].
+/// Returns the label of one of the percentiles in [`ComparedLatencies`].
 pub(super) fn percentile(stat: Stat) -> &'static str {
     match stat {
         Stat::P999 => "P99.9",
@@ -309,36 +320,33 @@ pub(super) fn percentile(stat: Stat) -> &'static str {
     }
 }
 
-/// Warnings that all numbers of a sweep may be too optimistic, because runs ended before recovery from a fault.
+/// Returns a warning that the sweep's metrics may be too optimistic, if runs ended before recovery from a fault.
 pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
     let runs = || evidence.settings.iter().flatten();
     let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
-    let some = if faults.len() == runs().count() {
+    let prefix = if faults.len() == runs().count() {
         String::new()
     } else {
         format!("in {} of {} ", with_commas(faults.len() as u64), pluralize(runs().count(), "run"))
     };
-    faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
+    faults.first().map(|fault| prefix + &recovery::notice(fault)).into_iter().collect()
 }
 
 impl Harm {
-    /// Sums one kind of harm over the runs of a setting; `None` if no run had operations that could suffer it.
+    /// Sums one kind of harm over the runs of a setting. Returns `None` if no run had operations that it could affect.
     #[doc(hidden)]
-    pub fn of(setting: usize, kind: HarmKind, samples: &[Sample]) -> Option<Harm> {
-        let runs: Vec<Events> = samples.iter().filter_map(|sample| sample.harm(kind)).collect();
-        Harm::of_runs(setting, kind, &runs, samples.first()?.sample)
+    pub fn of(setting: usize, kind: HarmKind, measurements: &[Sample]) -> Option<Harm> {
+        let runs: Vec<Events> = measurements.iter().filter_map(|run| run.harm(kind)).collect();
+        Harm::of_runs(setting, kind, &runs, measurements.first()?.sample)
     }
 }
 
-/// The total harms of a sweep, ordered by setting and then by kind.
+/// Returns the total harms of a sweep, ordered by setting and then by kind.
 pub fn harms(evidence: &Evidence) -> Vec<Harm> {
     let settings = evidence.settings.iter().enumerate();
-    settings
-        .flat_map(|(setting, samples)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, samples)))
-        .flatten()
-        .collect()
+    settings.flat_map(|(setting, runs)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, runs))).flatten().collect()
 }
 
-fn highest_common_percentile(samples: &[&Sample], window: &str, op: OpClass) -> Option<Stat> {
-    STATS.into_iter().find(|stat| samples.iter().all(|run| run.latency(window, &op.latency_metric(*stat)).is_some()))
+fn highest_common_percentile(runs: &[&Sample], window: &str, op: OpClass) -> Option<Stat> {
+    STATS.into_iter().find(|stat| runs.iter().all(|run| run.latency(window, &op.latency_metric(*stat)).is_some()))
 }

@@ -1,7 +1,7 @@
-//! The Pareto frontier of a sweep: the settings that no other is shown to dominate.
+//! Computes the Pareto frontier of a sweep: the settings that no other setting is shown to dominate.
 //!
-//! One setting dominates another if it promises as much, did no more harm, is shown not to be slower, and is shown to be
-//! better in something.
+//! A setting dominates another if it guarantees at least as much, did no more harm, is shown not to be slower, and is
+//! shown to be better in some metric.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,11 +30,11 @@ record! {
     /// A setting that another setting dominates.
     #[derive(Clone, PartialEq, Eq, Debug)]
     pub struct DominatedSetting {
-        /// Its number.
+        /// The number of the dominated setting.
         pub setting: u32,
-        /// The numbers of those that dominate it, at most ten.
+        /// The numbers of up to ten settings that dominate it.
         pub by: Vec<u32>,
-        /// A sentence about it and one of those, which is on the frontier if any is.
+        /// A sentence that compares it with a dominating setting, preferably one on the frontier.
         pub text: String,
     }
 }
@@ -44,9 +44,9 @@ record! {
     #[derive(Clone, PartialEq, Eq, Debug)]
     #[non_exhaustive]
     pub struct TradeOff {
-        /// Its number.
+        /// The number of the slower setting.
         pub setting: u32,
-        /// The number of the faster one.
+        /// The number of the faster setting.
         pub by: u32,
         /// The trade-off as a sentence.
         pub text: String,
@@ -56,22 +56,23 @@ record! {
 record! {
     /// The Pareto frontier: the settings that no other setting dominates.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    #[doc(alias = "ParetoFront")]
     pub struct Frontier {
-        /// What they are compared by, as files call it.
+        /// The column names of the compared metrics.
         pub of: Vec<String>,
         /// The window in which latency is compared.
         pub window: &'static str,
-        /// Their numbers.
+        /// The numbers of the settings on the frontier.
         pub best: Vec<u32>,
-        /// The others.
+        /// The settings that are not on the frontier.
         pub dominated: Vec<DominatedSetting>,
         /// False if there are too few seeds or no latency, so that nothing could be compared.
         pub conclusive: bool [Later],
-        /// Why slower settings are on it.
+        /// The reasons why slower settings are on the frontier.
         pub trade_offs: Vec<TradeOff> [Later],
-        /// Which are on the frontier: a sentence for each group of settings that are compared with one another.
+        /// For each group of competing settings, a sentence that lists those on the frontier.
         pub statements: Vec<String> [Later],
-        /// What to know about the comparison.
+        /// Notes on how the settings were compared.
         pub notes: Vec<String> [Later],
     }
 }
@@ -79,20 +80,20 @@ record! {
 // `Frontier::window` is the only `&'static str` in result files, so any such string is decoded as a window name.
 keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 
-/// Compares the settings of a finished sweep. `None` if no two of them compete.
+/// Computes the frontier of a finished sweep. Returns `None` if no two settings compete.
 ///
 /// # Errors
-/// A row cannot be read.
+/// Fails if a row cannot be read.
 pub fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
-    let questions = Questions { requirements: &[], rank_by: None };
-    let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), questions, TAIL)
-        .map_err(|error| error.to_string())?;
+    let request = Questions { requirements: &[], rank_by: None };
+    let evidence =
+        Evidence::from_aggregate(aggregate, loaded.settings.len(), request, TAIL).map_err(|error| error.to_string())?;
     let seed = aggregate.seeds().first().copied().unwrap_or(loaded.base.seed.0);
     Ok(Frontier::of(&Contender::all(loaded, seed)?, &evidence))
 }
 
 impl Frontier {
-    /// Computes the Pareto frontier. `None` if no two settings compete, if a setting has no run, or if nothing was
+    /// Computes the Pareto frontier. Returns `None` if no two settings compete, a setting has no run, or nothing was
     /// measured.
     #[doc(hidden)]
     pub fn of(contenders: &[Contender], evidence: &Evidence) -> Option<Frontier> {
@@ -105,7 +106,7 @@ impl Frontier {
         let groups = groups(contenders);
         let latencies = Latencies::common_to(&evidence.settings);
         let measures = Measure::all(&latencies, evidence);
-        // The best setting in one case is no advice for the others.
+        // The best setting in one case says nothing about the other cases.
         let has_cases = contenders.iter().any(|contender| contender.case.is_some());
         if has_cases || groups.is_empty() || measures.is_empty() || evidence.settings.iter().any(Vec::is_empty) {
             return None;
@@ -118,29 +119,29 @@ impl Frontier {
         } else {
             None
         };
-        let of = measures.iter().map(Measure::column).collect();
-        let mut found =
-            Frontier { of, window: latencies.window, conclusive: obstacle.is_none(), ..Frontier::default() };
+        let columns = measures.iter().map(Measure::column).collect();
+        let mut frontier =
+            Frontier { of: columns, window: latencies.window, conclusive: obstacle.is_none(), ..Frontier::default() };
         if let Some(obstacle) = obstacle {
-            found.best = groups.iter().flatten().map(|setting| *setting as u32).collect();
-            found.statements.push(format!("No frontier: {obstacle}"));
+            frontier.best = groups.iter().flatten().map(|setting| *setting as u32).collect();
+            frontier.statements.push(format!("No frontier: {obstacle}"));
         } else {
             let mut cites_unavailability = false;
             for members in &groups {
                 cites_unavailability |=
-                    Group::new(members, contenders, evidence, &measures, ranking.as_ref()).compare(&mut found);
+                    Group::new(members, contenders, evidence, &measures, ranking.as_ref()).compare(&mut frontier);
             }
-            found.notes = notes(&latencies, seeds);
+            frontier.notes = notes(&latencies, seeds);
             if cites_unavailability {
-                found
+                frontier
                     .notes
                     .insert(1, format!("{UNAVAILABILITY} is the share of operations that fail in the worst fault"));
             }
         }
-        sort::ascending(&mut found.best);
-        sort::by_key(&mut found.dominated, |index| index.setting);
-        sort::by_key(&mut found.trade_offs, |index| index.setting);
-        Some(found)
+        sort::ascending(&mut frontier.best);
+        sort::by_key(&mut frontier.dominated, |entry| entry.setting);
+        sort::by_key(&mut frontier.trade_offs, |entry| entry.setting);
+        Some(frontier)
     }
 }
 
@@ -174,21 +175,22 @@ enum Measure {
 
 impl Measure {
     fn all(latencies: &Latencies, evidence: &Evidence) -> Vec<Measure> {
-        let any = |measure: &Measure, is_wanted: fn(f64) -> bool| {
-            evidence.settings.iter().flatten().any(|sample| measure.value_in(sample).is_some_and(is_wanted))
+        let any_run = |measure: &Measure, is_wanted: fn(f64) -> bool| {
+            evidence.settings.iter().flatten().any(|run| measure.value_in(run).is_some_and(is_wanted))
         };
-        let times = latencies.metrics.iter().map(|metric| Measure::Latency(latencies.window, metric.clone()));
+        let latency_measures =
+            latencies.metrics.iter().map(|metric| Measure::Latency(latencies.window, metric.clone()));
         // Compare lost writes only if there are any: each added criterion makes the significance test stricter.
-        let lost = Some(Measure::Harm(HarmKind::LostWrites)).filter(|lost| any(lost, |share| share > 0.0));
+        let lost = Some(Measure::Harm(HarmKind::LostWrites)).filter(|lost| any_run(lost, |fraction| fraction > 0.0));
         let others = [Measure::Harm(HarmKind::StaleReads), Measure::Unavailability];
-        times.chain(lost).chain(others.into_iter().filter(|measure| any(measure, |_| true))).collect()
+        latency_measures.chain(lost).chain(others.into_iter().filter(|measure| any_run(measure, |_| true))).collect()
     }
 
-    fn value_in(&self, sample: &Sample) -> Option<f64> {
+    fn value_in(&self, run: &Sample) -> Option<f64> {
         match self {
-            Measure::Latency(window, metric) => sample.latency(window, metric),
-            Measure::Harm(kind) => sample.harm(*kind).map(Events::fraction),
-            Measure::Unavailability => sample.unavailability,
+            Measure::Latency(window, metric) => run.latency(window, metric),
+            Measure::Harm(kind) => run.harm(*kind).map(Events::fraction),
+            Measure::Unavailability => run.unavailability,
         }
     }
 
@@ -211,36 +213,36 @@ struct Member<'a> {
     runs_with_loss: usize,
     /// See [`Ranking::key`].
     rank_key: f64,
-    /// The mean of [`Sample::other_damage`] over the runs.
+    /// The mean of `RunMeasurements::other_permanent_harm` over the runs.
     other_damage: f64,
     /// The mean over the runs.
     unavailability: f64,
-    /// The compared latencies of all its runs together.
+    /// The compared latencies, pooled over all runs.
     pooled: Vec<Option<f64>>,
 }
 
 impl Member<'_> {
-    /// The reason why this setting cannot dominate `other`, however fast its typical run is.
+    /// Returns why this setting cannot dominate `other`, however fast its typical run is.
     fn shortfall(&self, other: &Member<'_>) -> Option<&'static str> {
         const WORSE: [&str; 3] = ["lost more writes", "had more stale reads", "had more failed operations"];
-        if let Some(shortfall) = self.contender.shortfall(other.contender) {
-            return Some(shortfall);
+        if let Some(weakness) = self.contender.shortfall(other.contender) {
+            return Some(weakness);
         }
-        for ((harm, others), complaint) in self.harms.iter().zip(&other.harms).zip(WORSE) {
-            // What was not measured is not known to be harmless.
-            let is_unmeasured = harm.operations == 0 && others.operations > 0;
-            if is_unmeasured || harm.fraction() > MARGIN * others.fraction() {
-                return Some(complaint);
+        for ((harm, theirs), reason) in self.harms.iter().zip(&other.harms).zip(WORSE) {
+            // A harm that was not measured cannot be assumed to be zero.
+            let is_unmeasured = harm.operations == 0 && theirs.operations > 0;
+            if is_unmeasured || harm.fraction() > MARGIN * theirs.fraction() {
+                return Some(reason);
             }
         }
 
-        // Ratios of typical runs would hide a few ruined ones.
-        let mut pooled = self.pooled.iter().zip(&other.pooled).filter_map(|(latency, others)| latency.zip(*others));
+        // Ratios of typical runs would hide a few very bad runs.
+        let mut pooled = self.pooled.iter().zip(&other.pooled).filter_map(|(latency, theirs)| latency.zip(*theirs));
         if self.unavailability > MARGIN * other.unavailability {
             Some(WORSE[2])
         } else if self.other_damage > MARGIN * other.other_damage {
             Some("lost or resurrected more data")
-        } else if pooled.any(|(latency, others)| latency > MARGIN * others) {
+        } else if pooled.any(|(latency, theirs)| latency > MARGIN * theirs) {
             Some("is slower over all runs together")
         } else if self.rank_key > other.rank_key {
             Some("costs more by what settings are ranked by")
@@ -250,7 +252,7 @@ impl Member<'_> {
     }
 }
 
-/// Settings that compete.
+/// A group of settings that are compared with one another.
 struct Group<'a> {
     members: Vec<Member<'a>>,
     measures: &'a [Measure],
@@ -266,13 +268,14 @@ impl<'a> Group<'a> {
         ranking: Option<&Ranking<'_>>,
     ) -> Group<'a> {
         let runs: Vec<_> = settings.iter().map(|setting| &evidence.settings[*setting][..]).collect();
-        let contest = Contest::new(measures.iter().map(|measure| criterion(measure, &runs)).collect(), settings.len());
+        let comparison =
+            Contest::new(measures.iter().map(|measure| criterion(measure, &runs)).collect(), settings.len());
 
         let mut members = Vec::new();
         for (&setting, samples) in settings.iter().zip(runs) {
             let harms = HarmKind::ALL
                 .map(|kind| Events::sum(&samples.iter().filter_map(|run| run.harm(kind)).collect::<Vec<_>>()));
-            let shares: Vec<f64> = samples.iter().filter_map(|run| run.unavailability).collect();
+            let failure_rates: Vec<f64> = samples.iter().filter_map(|run| run.unavailability).collect();
             let pooled = measures.iter().map(|measure| match measure {
                 Measure::Latency(window, metric) => {
                     Some(pooled_in(evidence.latencies.get(setting)?, window, metric)?.value)
@@ -286,11 +289,11 @@ impl<'a> Group<'a> {
                 harms,
                 runs_with_loss: samples.iter().filter(|run| run.harms[HarmKind::LostWrites as usize].count > 0).count(),
                 other_damage: samples.iter().map(|run| run.other_damage as f64 / samples.len() as f64).sum(),
-                unavailability: shares.iter().sum::<f64>() / shares.len().max(1) as f64,
+                unavailability: failure_rates.iter().sum::<f64>() / failure_rates.len().max(1) as f64,
                 pooled: pooled.collect(),
             });
         }
-        Group { members, measures, contest }
+        Group { members, measures, contest: comparison }
     }
 
     /// Adds the group's settings to `frontier`. Returns whether unavailability is a reason why any setting is
@@ -309,29 +312,32 @@ impl<'a> Group<'a> {
         let mut best = Vec::new();
         let mut cites_unavailability = false;
         for (index, by) in dominators.iter().enumerate() {
-            let Some(named) = by.iter().find(|rival| dominators[**rival].is_empty()).or(by.first()) else {
+            let Some(cited) = by.iter().find(|rival| dominators[**rival].is_empty()).or(by.first()) else {
                 best.push(&members[index]);
                 frontier.trade_offs.extend(rivals.iter().rev().find_map(|rival| self.trade_off(*rival, index)));
                 continue;
             };
             let mut by: Vec<u32> = by.iter().map(|rival| members[*rival].number).collect();
             sort::ascending(&mut by);
-            let leads = self.contest.leads(*named, index);
-            cites_unavailability |= leads.iter().any(|lead| self.measures[lead.criterion] == Measure::Unavailability);
+            let advantages = self.contest.leads(*cited, index);
+            cites_unavailability |=
+                advantages.iter().any(|advantage| self.measures[advantage.criterion] == Measure::Unavailability);
             frontier.dominated.push(DominatedSetting {
                 setting: members[index].number,
                 by,
-                text: self.reason(*named, index),
+                text: self.reason(*cited, index),
             });
         }
         frontier.best.extend(best.iter().map(|member| member.number));
         let conditions = &members[0].contender.conditions;
-        let of = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
+        let qualifier = if conditions.is_empty() { String::new() } else { format!(" ({conditions})") };
         frontier.statements.push(match best.len() {
-            0 => format!("On the frontier{of}: none, each is dominated by another"),
-            all if all == members.len() => format!("On the frontier{of}: all settings, none dominates another"),
+            0 => format!("On the frontier{qualifier}: none, each is dominated by another"),
+            count if count == members.len() => {
+                format!("On the frontier{qualifier}: all settings, none dominates another")
+            }
             _ => format!(
-                "On the frontier{of}: {}",
+                "On the frontier{qualifier}: {}",
                 truncated_list(best.iter().map(|member| member.contender.name.as_str()), 30)
             ),
         });
@@ -341,27 +347,28 @@ impl<'a> Group<'a> {
     fn trade_off(&self, rival: usize, index: usize) -> Option<TradeOff> {
         let faster = &self.members[rival];
         let member = &self.members[index];
-        let shortfall = faster.shortfall(member)?;
-        let is_of_latency = |lead: &Lead| matches!(self.measures[lead.criterion], Measure::Latency(..));
-        if !self.contest.leads(rival, index).iter().any(is_of_latency) {
+        let weakness = faster.shortfall(member)?;
+        let is_latency = |advantage: &Lead| matches!(self.measures[advantage.criterion], Measure::Latency(..));
+        if !self.contest.leads(rival, index).iter().any(is_latency) {
             return None;
         }
         Some(TradeOff {
             setting: member.number,
             by: faster.number,
-            text: format!("{} is faster than {}, but {shortfall}", faster.contender.name, member.contender.name),
+            text: format!("{} is faster than {}, but {weakness}", faster.contender.name, member.contender.name),
         })
     }
 
-    /// Latencies are given as ratios, so that the sentence agrees with any table of them.
+    /// Explains why `winner` dominates `loser`. Latencies are given as ratios, so that the text agrees with any table
+    /// of them.
     fn reason(&self, winner: usize, loser: usize) -> String {
         let better = &self.members[winner];
         let worse = &self.members[loser];
-        let reason = |lead: Lead| match &self.measures[lead.criterion] {
+        let reason = |advantage: Lead| match &self.measures[advantage.criterion] {
             Measure::Latency(_, metric) => {
                 let (op, stat) = &OpClass::from_latency_metric(metric).expect("settings are compared by percentiles");
                 let name = format!("in a typical run its {} {} with failures", op.as_str(), percentile(*stat));
-                let ratio = exp(lead.log_ratio);
+                let ratio = exp(advantage.log_ratio);
                 if ratio < 2.0 {
                     format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0))
                 } else {
@@ -369,11 +376,12 @@ impl<'a> Group<'a> {
                 }
             }
             Measure::Harm(kind) => {
-                let [of_worse, others] = [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
+                let [worse_count, better_count] =
+                    [worse, better].map(|member| with_commas(member.harms[*kind as usize].count));
                 // Lost writes come in rare bursts, so runs without any do not prove that a setting is safe.
-                let is_unsure = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
-                let caveat = if is_unsure { " (these seeds may have missed a rare large loss)" } else { "" };
-                format!("{of_worse} {} against {others}{caveat}", kind.words())
+                let is_uncertain = *kind == HarmKind::LostWrites && better.runs_with_loss < RUNS_WITH_EVENTS_MIN;
+                let caveat = if is_uncertain { " (these seeds may have missed a rare large loss)" } else { "" };
+                format!("{worse_count} {} against {better_count}{caveat}", kind.words())
             }
             Measure::Unavailability => {
                 format!(
@@ -388,9 +396,9 @@ impl<'a> Group<'a> {
     }
 }
 
-/// A measure in the runs of each setting, paired by seed.
+/// Collects a metric from the runs of each setting, paired by seed.
 fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
-    let seeds: BTreeSet<u64> = settings.iter().copied().flatten().map(|sample| sample.seed).collect();
+    let seeds: BTreeSet<u64> = settings.iter().copied().flatten().map(|run| run.seed).collect();
     let mut numbers = Numbers::new();
     for runs in settings {
         numbers.push(seeds.iter().map(|seed| measure.value_in(run_with_seed(runs, *seed)?)).collect());
@@ -401,12 +409,12 @@ fn criterion(measure: &Measure, settings: &[&[Sample]]) -> Criterion {
         Measure::Harm(kind) => *kind,
         Measure::Unavailability => HarmKind::FailedOperations,
     };
-    let mut most_operations = Vec::new();
+    let mut max_operations = Vec::new();
     for seed in seeds {
         let harms = settings.iter().filter_map(|runs| run_with_seed(runs, seed)?.harm(kind));
-        most_operations.push(harms.map(|harm| harm.operations).max().unwrap_or(0));
+        max_operations.push(harms.map(|harm| harm.operations).max().unwrap_or(0));
     }
-    Criterion::harm(&numbers, &most_operations)
+    Criterion::harm(&numbers, &max_operations)
 }
 
 fn run_with_seed(runs: &[Sample], seed: u64) -> Option<&Sample> {

@@ -1,4 +1,4 @@
-//! Percentiles of all operations of a setting together, with their intervals.
+//! Estimates latency percentiles and their confidence intervals, pooled over all runs of a setting.
 
 use std::io;
 
@@ -18,7 +18,7 @@ pub struct Latency {
     pub percentile: Percentile,
     /// The estimate.
     pub value: f64,
-    /// The operations of all runs, and how many of them failed or never ended.
+    /// The number of failed or unfinished operations, out of all operations of all runs.
     pub failed: Events,
     /// The 95 % confidence interval; `None` for a single run.
     pub interval: Option<(f64, f64)>,
@@ -29,12 +29,12 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// The cell without its interval, from the sum of all runs.
-    pub(crate) fn cell_of(percentile: &Percentile, all: &Distributions) -> Option<Cell> {
-        Some(PooledQuantile::new(&percentile.metric, all.times(percentile)?)?.of_latency(&percentile.metric, TAIL))
+    /// Returns the estimate without an interval, from the merged distributions of all runs.
+    pub(crate) fn cell_of(percentile: &Percentile, merged: &Distributions) -> Option<Cell> {
+        Some(PooledQuantile::new(&percentile.metric, merged.times(percentile)?)?.of_latency(&percentile.metric, TAIL))
     }
 
-    /// Whether there are enough operations for this percentile, by the same rule as for a single run.
+    /// Returns whether there are enough operations for this percentile, by the rule used for a single run.
     pub fn has_samples(&self) -> bool {
         self.failed.operations >= self.percentile.metric.samples_needed()
     }
@@ -46,15 +46,15 @@ pub struct Estimator<'a> {
 }
 
 impl<'a> Estimator<'a> {
-    /// Starts estimating the percentiles for which the merged histograms in `all` have operations.
-    pub fn new(percentiles: Vec<Percentile>, all: &'a Distributions) -> Estimator<'a> {
-        let part = |percentile: Percentile| {
-            PooledQuantile::new(&percentile.metric, all.times(&percentile)?).map(|pooled| (percentile, pooled))
+    /// Creates an estimator for the percentiles that have operations in the `merged` histograms.
+    pub fn new(percentiles: Vec<Percentile>, merged: &'a Distributions) -> Estimator<'a> {
+        let prepare = |percentile: Percentile| {
+            PooledQuantile::new(&percentile.metric, merged.times(&percentile)?).map(|pooled| (percentile, pooled))
         };
-        Estimator { parts: percentiles.into_iter().filter_map(part).collect() }
+        Estimator { parts: percentiles.into_iter().filter_map(prepare).collect() }
     }
 
-    /// Takes in one of the runs.
+    /// Adds one run.
     pub fn add(&mut self, run: &Distributions) {
         for (percentile, pooled) in &mut self.parts {
             if let Some(times) = run.times(percentile) {
@@ -88,19 +88,19 @@ pub(super) fn of_setting(
     bounded: &[Percentile],
     tail: f64,
 ) -> io::Result<Vec<Latency>> {
-    let Some(all) = aggregate.distributions(setting) else { return Ok(Vec::new()) };
+    let Some(merged) = aggregate.distributions(setting) else { return Ok(Vec::new()) };
     let mut percentiles = bounded.to_vec();
-    for population in all
+    for population in merged
         .populations()
         .filter(|population| OPS.contains(&population.class()) && population.client.is_none() && !population.from_sent)
     {
         let class = population.class();
-        let of_successes = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single_op()?, stat)));
-        let metrics = STATS.into_iter().map(|stat| class.latency_metric(stat)).chain(of_successes);
-        let of = |metric| Percentile::from_query(&Query { metric, narrow: population.narrow() });
-        percentiles.extend(metrics.filter_map(of).filter(|percentile| !bounded.contains(percentile)));
+        let success_metrics = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single_op()?, stat)));
+        let metrics = STATS.into_iter().map(|stat| class.latency_metric(stat)).chain(success_metrics);
+        let to_percentile = |metric| Percentile::from_query(&Query { metric, narrow: population.narrow() });
+        percentiles.extend(metrics.filter_map(to_percentile).filter(|percentile| !bounded.contains(percentile)));
     }
-    let mut estimator = Estimator::new(percentiles, all);
+    let mut estimator = Estimator::new(percentiles, merged);
     for run in aggregate.runs_of(setting) {
         estimator.add(&*aggregate.latencies(run)?);
     }

@@ -1,4 +1,4 @@
-//! The axis of a sweep that varies the load, and where on it a setting lies.
+//! Finds the axis of a sweep that varies the load, and each setting's position on it.
 
 use super::axes::Role;
 use crate::scenario::quantity::AxisUnit;
@@ -9,30 +9,31 @@ use crate::scenario::sweep::{points_of, written_name};
 #[derive(Clone, PartialEq, Debug)]
 pub struct LoadPoint {
     pub(super) load: f64,
-    /// `2500/s`, or `clients=8` for a plain number.
+    /// A label such as `2500/s`, or `clients=8` for a plain number.
     pub(super) label: String,
     /// The setting's values on the other axes. Settings that share them form one curve over load.
     pub(super) line: String,
 }
 
-/// The index and unit of the numeric load axis that has the most values.
+/// Returns the index and unit of the numeric load axis that has the most values.
 pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
-    let numeric = axes.iter().enumerate().filter(|(_, axis)| Role::of(axis) == Role::Load).filter_map(|(at, axis)| {
-        let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-        Some((labels.len(), at, AxisUnit::of(&labels)?))
-    });
-    numeric.filter(|(count, ..)| *count > 1).max_by_key(|(count, ..)| *count).map(|(_, at, unit)| (at, unit))
+    let numeric =
+        axes.iter().enumerate().filter(|(_, axis)| Role::of(axis) == Role::Load).filter_map(|(index, axis)| {
+            let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
+            Some((labels.len(), index, AxisUnit::of(&labels)?))
+        });
+    numeric.filter(|(count, ..)| *count > 1).max_by_key(|(count, ..)| *count).map(|(_, index, unit)| (index, unit))
 }
 
 impl LoadPoint {
     /// Locates the setting with these labels, one for each axis, on the [`load_axis`].
-    pub fn from_labels(axes: &[Axis], labels: &[String], (at, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
-        let named = |at: usize| format!("{}={}", written_name(&axes[at].name), labels[at]);
-        let others = (0..labels.len()).filter(|other| *other != at);
+    pub fn from_labels(axes: &[Axis], labels: &[String], (index, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
+        let describe = |index: usize| format!("{}={}", written_name(&axes[index].name), labels[index]);
+        let others = (0..labels.len()).filter(|other| *other != index);
         Some(LoadPoint {
-            load: unit.number(labels.get(at)?)?,
-            label: if unit == AxisUnit::PerSecond { labels[at].clone() } else { named(at) },
-            line: others.map(named).collect::<Vec<_>>().join(" "),
+            load: unit.number(labels.get(index)?)?,
+            label: if unit == AxisUnit::PerSecond { labels[index].clone() } else { describe(index) },
+            line: others.map(describe).collect::<Vec<_>>().join(" "),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Between which loads a bound breaks, in a sweep over load.
+//! Finds the load at which each bound starts to fail, in a sweep over load.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +14,18 @@ record! {
     #[derive(Clone, PartialEq, Eq, Debug)]
     #[non_exhaustive]
     pub struct LoadLimit {
-        /// The place of the bound in [`Answer::bounds`].
+        /// The index of the bound in [`Answer::bounds`].
         pub bound: usize,
-        /// The setting with the highest load that meets it, below `beyond`.
+        /// The setting with the highest load that meets the bound, below the load of `beyond`.
         pub within: Option<usize>,
-        /// The setting with the lowest load that breaks it.
+        /// The setting with the lowest load that violates the bound.
         pub beyond: Option<usize>,
         /// The limit as a sentence.
         pub text: String,
     }
 }
 
-/// A setting with its verdicts.
+/// A setting on a load curve, with its verdicts.
 struct Step<'a> {
     setting: usize,
     point: &'a LoadPoint,
@@ -33,31 +33,31 @@ struct Step<'a> {
 }
 
 impl Contender {
-    /// Whether the sweep's only axis is a numeric load axis.
+    /// Returns whether the sweep's only axis is a numeric load axis.
     pub(super) fn has_only_load_axis(&self) -> bool {
         self.load_point.as_ref().is_some_and(|point| point.line.is_empty())
     }
 }
 
-/// The load limit of each bound, lowest first. If there are other axes, only the lowest limit for each combination of
-/// their values.
+/// Returns the load limit of each bound, lowest first. If there are other axes, returns only the lowest limit for each
+/// combination of their values.
 pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<LoadLimit> {
-    let mut lines: BTreeMap<&str, Vec<Step<'_>>> = BTreeMap::new();
+    let mut curves: BTreeMap<&str, Vec<Step<'_>>> = BTreeMap::new();
     for fit in &answer.settings {
         let Some(point) = &contenders[fit.setting].load_point else { continue };
-        lines.entry(&point.line).or_default().push(Step { setting: fit.setting, point, fits: &fit.bounds });
+        curves.entry(&point.line).or_default().push(Step { setting: fit.setting, point, fits: &fit.bounds });
     }
-    let mut lines: Vec<Vec<Step<'_>>> = lines.into_values().collect();
-    sort::by_key(&mut lines, |steps| steps.iter().map(|step| step.setting).min());
-    let has_several = lines.len() > 1;
+    let mut curves: Vec<Vec<Step<'_>>> = curves.into_values().collect();
+    sort::by_key(&mut curves, |steps| steps.iter().map(|step| step.setting).min());
+    let has_several_curves = curves.len() > 1;
     let mut limits = Vec::new();
-    for mut steps in lines {
+    for mut steps in curves {
         sort::by(&mut steps, |a, b| a.point.load.total_cmp(&b.point.load));
         let mut curve_limits: Vec<LoadLimit> =
-            answer.bounds.iter().enumerate().filter_map(|(at, bound)| limit(&steps, at, bound)).collect();
+            answer.bounds.iter().enumerate().filter_map(|(index, bound)| limit(&steps, index, bound)).collect();
         let position = |setting: Option<usize>| steps.iter().position(|step| Some(step.setting) == setting);
         sort::by_key(&mut curve_limits, |limit| (position(limit.beyond).unwrap_or(usize::MAX), position(limit.within)));
-        if has_several {
+        if has_several_curves {
             curve_limits.truncate(1);
             for limit in &mut curve_limits {
                 limit.text = format!("{}: {}", steps[0].point.line, limit.text);
@@ -68,11 +68,12 @@ pub(super) fn load_limits(answer: &Answer, contenders: &[Contender]) -> Vec<Load
     limits
 }
 
-/// Finds the load at which bound number `at` starts to fail. `None` if no load has a verdict or a value.
-fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
-    // With too few seeds for any verdict, the values alone tell where to look.
-    let is_guess = steps.iter().all(|step| step.fits[at].fit == Fit::Undecided);
-    let fit = |step: &Step<'_>| if is_guess { guess(&step.fits[at], bound) } else { step.fits[at].fit };
+/// Finds the load at which the bound with this index starts to fail. Returns `None` if no load has a verdict or a
+/// value.
+fn limit(steps: &[Step<'_>], index: usize, bound: &Bound) -> Option<LoadLimit> {
+    // With too few seeds for any verdict, fall back on the point estimates.
+    let is_provisional = steps.iter().all(|step| step.fits[index].fit == Fit::Undecided);
+    let fit = |step: &Step<'_>| if is_provisional { guess(&step.fits[index], bound) } else { step.fits[index].fit };
     let beyond = steps.iter().position(|step| fit(step) == Fit::Fails);
     let (below, above) = steps.split_at(beyond.unwrap_or(steps.len()));
     let within = below.iter().rposition(|step| fit(step) == Fit::Meets);
@@ -94,16 +95,16 @@ fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
         (None, Some(0)) => format!("is violated even at the lowest load, {}", steps[0].point.label),
         (None, Some(beyond)) => format!("is violated from {}", steps[beyond].point.label),
     };
-    let doubt = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
-        _ if is_guess => " in the runs so far".into(),
-        open if open.is_empty() => open,
-        open => format!("; undecided at {open}"),
+    let caveat = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
+        _ if is_provisional => " in the runs so far".into(),
+        undecided if undecided.is_empty() => undecided,
+        undecided => format!("; undecided at {undecided}"),
     };
-    let [within, beyond] = [within, beyond].map(|at| Some(steps[at?].setting));
-    Some(LoadLimit { bound: at, within, beyond, text: format!("{} {verdict}{doubt}", bound.text) })
+    let [within, beyond] = [within, beyond].map(|index| Some(steps[index?].setting));
+    Some(LoadLimit { bound: index, within, beyond, text: format!("{} {verdict}{caveat}", bound.text) })
 }
 
-/// The verdict that the value alone suggests.
+/// Returns the verdict that the point estimate alone suggests.
 fn guess(measured: &BoundFit, bound: &Bound) -> Fit {
     let value = measured.value.or(measured.failed.map(|_| f64::INFINITY));
     match value.zip(bound.limit) {
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
     use Fit::{Fails, Meets, Undecided};
 
-    /// The sentence for an upper bound of 20, given its verdicts at loads of 1/s, 2/s and so on.
+    /// Returns the text for an upper bound of 20, given its verdicts at loads of 1/s, 2/s and so on.
     fn sentence(verdicts: &[(Fit, f64)]) -> Option<String> {
         let fit = |(fit, value): &(Fit, f64)| {
             [BoundFit {
@@ -149,16 +150,16 @@ mod tests {
 
     #[test]
     fn the_sentence_says_only_what_the_verdicts_show() {
-        let (met, open, broken) = ((Meets, 10.0), (Undecided, 21.0), (Fails, 30.0));
+        let (met, undecided, violated) = ((Meets, 10.0), (Undecided, 21.0), (Fails, 30.0));
         for (verdicts, text) in [
-            (&[met, met, broken, broken][..], "b breaks between 2/s and 3/s"),
-            (&[met, open, broken], "b breaks between 1/s and 3/s; undecided at 2/s"),
+            (&[met, met, violated, violated][..], "b breaks between 2/s and 3/s"),
+            (&[met, undecided, violated], "b breaks between 1/s and 3/s; undecided at 2/s"),
             (&[met, met], "b is met up to the highest load, 2/s"),
-            (&[met, open], "b is met up to 1/s; undecided at 2/s"),
-            (&[broken, broken], "b is violated even at the lowest load, 1/s"),
-            (&[open, broken], "b is violated from 2/s; undecided at 1/s"),
-            (&[broken, met, broken], "b is met only at 2/s"),
-            (&[(Undecided, 19.0), open], "b breaks between 1/s and 2/s in the runs so far"),
+            (&[met, undecided], "b is met up to 1/s; undecided at 2/s"),
+            (&[violated, violated], "b is violated even at the lowest load, 1/s"),
+            (&[undecided, violated], "b is violated from 2/s; undecided at 1/s"),
+            (&[violated, met, violated], "b is met only at 2/s"),
+            (&[(Undecided, 19.0), undecided], "b breaks between 1/s and 2/s in the runs so far"),
         ] {
             assert_eq!(sentence(verdicts).as_deref(), Some(text));
         }

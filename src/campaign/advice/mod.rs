@@ -1,4 +1,5 @@
-//! What a sweep advises: its harms, its frontier, the settings that meet its bounds, and how many seeds that takes.
+//! Draws conclusions from a sweep: its harms, its Pareto frontier, the settings that meet its bounds, and the number of
+//! seeds needed.
 
 pub(crate) mod answer;
 pub mod axes;
@@ -30,7 +31,7 @@ use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
 use trial::Trial;
 
-/// The advice of a sweep.
+/// The conclusions drawn from a sweep.
 #[derive(Clone, Debug)]
 #[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "only the terminal shows some of it"))]
 pub struct Advice {
@@ -38,9 +39,9 @@ pub struct Advice {
     pub(crate) contenders: Vec<Contender>,
     /// The latency percentiles by which the settings are compared.
     pub(crate) latencies: Latencies,
-    /// The percentiles of all runs together, by setting.
+    /// The percentiles pooled over all runs, by setting.
     pub(crate) pooled: Vec<Vec<Latency>>,
-    /// By setting, then by kind.
+    /// The total harms, ordered by setting and then by kind.
     pub(crate) harms: Vec<Harm>,
     pub(crate) requirements: Vec<Requirement>,
     /// Present if there are bounds and several settings with several seeds, or if a choice or a ranking was requested.
@@ -51,7 +52,7 @@ pub struct Advice {
 }
 
 impl Advice {
-    /// The settings that the answer names, with all their cases.
+    /// Returns the recommended settings, including all their cases.
     pub(crate) fn chosen(&self) -> Vec<usize> {
         let Some(answer) = &self.answer else { return Vec::new() };
         cases::candidates(&self.contenders)
@@ -61,32 +62,40 @@ impl Advice {
             .collect()
     }
 
-    /// Builds the advice from runs whose seeds were allotted by `sampling`. `trial` judges the bounds.
+    /// Builds the advice from runs whose seeds were allotted by `sampling`. `test` evaluates the bounds.
     pub(crate) fn new(
         contenders: Vec<Contender>,
         evidence: Evidence,
-        questions: Questions<'_>,
+        request: Questions<'_>,
         sampling: Sampling,
-        trial: &Trial<'_>,
+        test: &Trial<'_>,
         needs_answer: bool,
     ) -> Advice {
-        let Questions { requirements, rank_by, .. } = questions;
+        let Questions { requirements, rank_by, .. } = request;
         let settings = &evidence.settings;
         let has_bounds = requirements.iter().any(|requirement| requirement.query().is_some());
-        let is_curve = contenders.iter().any(|contender| contender.load_point.is_some());
-        let has_several =
-            cases::candidates(&contenders).len() > 1 && (is_curve || settings.iter().any(|samples| samples.len() > 1));
-        let has_answer = needs_answer || sampling == Sampling::Choice || has_bounds && has_several || rank_by.is_some();
+        let has_load_axis = contenders.iter().any(|contender| contender.load_point.is_some());
+        let is_comparable =
+            cases::candidates(&contenders).len() > 1 && (has_load_axis || settings.iter().any(|runs| runs.len() > 1));
+        let has_answer =
+            needs_answer || sampling == Sampling::Choice || has_bounds && is_comparable || rank_by.is_some();
         let precision = match sampling {
             Sampling::Precision { target, .. } => {
-                let of =
-                    |at: usize| SettingPrecision::new(at, &settings[at], &evidence.latencies[at], requirements, target);
-                Some(Precision { target, settings: (0..settings.len()).map(of).collect() })
+                let setting_precision = |setting: usize| {
+                    SettingPrecision::new(
+                        setting,
+                        &settings[setting],
+                        &evidence.latencies[setting],
+                        requirements,
+                        target,
+                    )
+                };
+                Some(Precision { target, settings: (0..settings.len()).map(setting_precision).collect() })
             }
             _ => None,
         };
         Advice {
-            answer: has_answer.then(|| answer::answer(trial, &contenders, &evidence, rank_by)),
+            answer: has_answer.then(|| answer::answer(test, &contenders, &evidence, rank_by)),
             contenders,
             latencies: Latencies::common_to(settings),
             harms: harms(&evidence),

@@ -26,15 +26,15 @@ struct Outage {
     failure_rate: f64,
 }
 
-/// Adds the worst outage of the recommended settings to the statement, and a warning with the bound that excludes it.
+/// Appends the worst outage of the recommended settings to the statement, and suggests a bound that would exclude it.
 pub(super) fn warn(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()> {
-    let mut found = Vec::new();
+    let mut candidates = Vec::new();
     for setting in advice.chosen() {
-        found.extend(outages(aggregate, setting)?);
+        candidates.extend(outages(aggregate, setting)?);
     }
-    found.retain(|outage| !advice.requirements.iter().any(|requirement| covers(requirement, outage)));
+    candidates.retain(|outage| !advice.requirements.iter().any(|requirement| covers(requirement, outage)));
     let worst =
-        found.into_iter().reduce(|worst, next| if next.failure_rate > worst.failure_rate { next } else { worst });
+        candidates.into_iter().reduce(|worst, next| if next.failure_rate > worst.failure_rate { next } else { worst });
     let (Some(outage), Some(answer)) = (worst, &mut advice.answer) else { return Ok(()) };
 
     let when = match outage.window.as_deref() {
@@ -52,7 +52,7 @@ pub(super) fn warn(advice: &mut Advice, aggregate: &Aggregate) -> io::Result<()>
     Ok(())
 }
 
-/// Whether the user has already said how many of these operations may fail.
+/// Returns whether the user's bound explicitly allows these failures.
 fn covers(requirement: &Requirement, outage: &Outage) -> bool {
     let Some(Query { metric: Metric::Success(op), narrow }) = requirement.query() else { return false };
     let has_operation = *op == outage.op || *op == MetricOp::Ops;
@@ -60,7 +60,7 @@ fn covers(requirement: &Requirement, outage: &Outage) -> bool {
 }
 
 fn outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
-    // The numbers of all and of failed operations, by window and kind.
+    // The total and failed operation counts, by window and kind.
     let mut totals: BTreeMap<(Option<String>, MetricOp), (f64, f64)> = BTreeMap::new();
     for run in aggregate.runs_of(setting as u32) {
         let row = aggregate.row(run)?;
@@ -70,16 +70,16 @@ fn outages(aggregate: &Aggregate, setting: usize) -> io::Result<Vec<Outage>> {
             for op in OPERATIONS {
                 let Some(count) = row.number_during(window, &Metric::Count(op)) else { continue };
                 let Some(success) = row.number_during(window, &Metric::Success(op)) else { continue };
-                let (all, failed) = totals.entry((window.map(String::from), op)).or_default();
-                *all += count;
+                let (total, failed) = totals.entry((window.map(String::from), op)).or_default();
+                *total += count;
                 *failed += count * (1.0 - success);
             }
         }
     }
 
     let mut outages = Vec::new();
-    for ((window, op), (all, failed)) in totals {
-        let failure_rate = failed / all;
+    for ((window, op), (total, failed)) in totals {
+        let failure_rate = failed / total;
         if failure_rate >= FAILURE_RATE_MIN {
             outages.push(Outage { setting, op, window, failure_rate });
         }

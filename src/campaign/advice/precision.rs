@@ -1,7 +1,7 @@
-//! How precisely the headline latencies of a setting are known.
+//! Measures how precisely a setting's headline latencies are known.
 //!
-//! Seeds are added until the interval is narrow enough (Chow and Robbins 1965). Harms take no part: a rare one would never
-//! get there.
+//! Seeds are added until the interval is narrow enough (Chow and Robbins 1965). Harms are ignored, because a rare harm
+//! would never reach the target.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -19,11 +19,11 @@ pub const FIRST_ANALYSIS: usize = 40;
 const BEYOND_MIN: f64 = 100.0;
 
 record! {
-    /// The precision that was asked for, and what each setting has reached.
+    /// The requested precision, and the precision that each setting reached.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Precision {
-        /// How far an interval may reach from its estimate, as a share of it.
+        /// The maximum distance from an estimate to either end of its interval, as a fraction of the estimate.
         pub target: f64,
         pub settings: Vec<SettingPrecision>,
     }
@@ -36,15 +36,16 @@ record! {
     pub struct SettingPrecision {
         pub setting: usize,
         pub seeds: usize,
-        /// False if the budget ended first, under 40 seeds, if failures reach a percentile, or if there is no latency.
+        /// Whether the target was reached. False if the budget ran out first, there are fewer than 40 seeds, failures
+        /// reach a percentile, or there is no latency.
         pub reached: bool,
         pub latencies: Vec<LatencyEstimate>,
     }
 }
 
 record! {
-    /// A percentile of the operations of all runs together, with its 95 % interval, in milliseconds. Failures rank
-    /// last; a percentile that falls among them is infinite.
+    /// A latency percentile pooled over all runs, with its 95 % interval, in milliseconds. Failures rank last, and a
+    /// percentile that falls among them is infinite.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct LatencyEstimate {
@@ -54,13 +55,13 @@ record! {
         pub value: f64 [Rounded],
         pub low: f64 [Rounded],
         pub high: f64 [Rounded],
-        /// The share of operations that failed or never ended, if they reach the percentile.
+        /// The fraction of failed or unfinished operations, if they reach the percentile.
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }
 
 impl LatencyEstimate {
-    /// The larger distance from the estimate to an end of its interval, relative to the estimate.
+    /// Returns the larger distance from the estimate to an end of its interval, relative to the estimate.
     pub fn reach(&self) -> f64 {
         if self.high.is_infinite() {
             f64::INFINITY
@@ -89,37 +90,32 @@ impl SettingPrecision {
     /// bound.
     pub(crate) fn new(
         setting: usize,
-        samples: &[Sample],
+        runs: &[Sample],
         pooled: &[Latency],
         bounds: &[Requirement],
         target: f64,
     ) -> SettingPrecision {
-        let window = Latencies::common_to(&[samples]).window;
+        let window = Latencies::common_to(&[runs]).window;
         let bounded =
             bounds.iter().filter_map(Requirement::percentile).filter(|latency| latency.population.client.is_none());
         let bounded = bounded.filter_map(|percentile| pooled.iter().find(|latency| latency.percentile == *percentile));
         let mut latencies: Vec<LatencyEstimate> = Vec::new();
         let classes = [OpClass::MultiGet, MetricOp::Get.into(), MetricOp::Put.into()];
-        for latency in classes.into_iter().filter_map(|op| headline(pooled, window, op, samples.len())).chain(bounded) {
+        for latency in classes.into_iter().filter_map(|op| headline(pooled, window, op, runs.len())).chain(bounded) {
             let estimate = LatencyEstimate::from_latency(latency).filter(|estimate| !latencies.contains(estimate));
             latencies.extend(estimate);
         }
         let is_narrow = !latencies.is_empty() && latencies.iter().all(|latency| latency.reach() <= target);
-        SettingPrecision {
-            setting,
-            seeds: samples.len(),
-            reached: is_narrow && samples.len() >= FIRST_ANALYSIS,
-            latencies,
-        }
+        SettingPrecision { setting, seeds: runs.len(), reached: is_narrow && runs.len() >= FIRST_ANALYSIS, latencies }
     }
 
-    /// Whether more seeds would help. They do not where failures reach the whole interval of a percentile.
+    /// Returns whether more seeds would help. They do not if failures reach the whole interval of a percentile.
     pub fn needs_seeds(&self) -> bool {
         !self.reached && !self.latencies.is_empty() && self.latencies.iter().all(|latency| latency.low.is_finite())
     }
 }
 
-/// The highest percentile that has enough operations beyond it at the first analysis, or else the lowest.
+/// Returns the highest percentile that enough operations exceed at the first analysis, or else the lowest.
 fn headline<'a>(pooled: &'a [Latency], window: &str, op: OpClass, seeds: usize) -> Option<&'a Latency> {
     let mut chosen = None;
     for latency in STATS.into_iter().filter_map(|stat| pooled_in(pooled, window, &op.latency_metric(stat))) {

@@ -1,6 +1,6 @@
-//! What a choice of N, R and W promises and costs, and which choices `choose` tries.
+//! The guarantees and cost of a choice of N, R and W, and the choices that `choose` tries.
 //!
-//! Durability enters a comparison here, by configuration, since no affordable number of seeds would show it.
+//! Durability is compared by configuration here, because no affordable number of seeds would measure it.
 
 use crate::cluster::config::RunConfig;
 use crate::encoding::keyed;
@@ -8,7 +8,7 @@ use crate::protocol::config::{Quorum, QuorumSettings, QuorumSettingsId};
 use crate::protocol::level::{ReplicaCounts, Scope};
 use crate::scenario::levels::quotas_meet;
 
-/// Which reads are guaranteed to share a replica with which writes, assuming that only owners answer.
+/// Which reads are guaranteed to share a replica with which writes, assuming that only owners respond.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Overlap {
     /// A read can miss any write.
@@ -22,26 +22,26 @@ pub enum Overlap {
 keyed!(Overlap, [Overlap::None, Overlap::WithinRegion, Overlap::Always], Overlap::key);
 
 impl Overlap {
-    /// The overlap that these quorum settings give. `per_region` is empty unless replication is set per region.
+    /// Computes the overlap of these quorum settings. `per_region` is empty unless replication is set per region.
     pub fn from_quorums(profile: &QuorumSettings, per_region: &[u32]) -> Overlap {
-        let copies = ReplicaCounts { n: profile.n.into(), per_region };
-        let quotas = |of_writes: bool, region: u32| {
-            let quotas = profile.level(of_writes).quotas(copies, region).into_iter();
+        let replicas = ReplicaCounts { n: profile.n.into(), per_region };
+        let quotas = |is_write: bool, region: u32| {
+            let quotas = profile.level(is_write).quotas(replicas, region).into_iter();
             quotas.filter(|quota| quota.scope != Scope::HintsToo).collect::<Vec<_>>()
         };
-        let meet = |reader: u32, writer: u32| quotas_meet(&quotas(false, reader), &quotas(true, writer), copies);
-        let with_copies = per_region.iter().zip(0..).filter(|(copies, _)| **copies > 0).map(|(_, region)| region);
-        let regions: Vec<u32> = if per_region.is_empty() { vec![0] } else { with_copies.collect() };
-        if regions.iter().all(|reader| regions.iter().all(|writer| meet(*reader, *writer))) {
+        let intersect = |reader: u32, writer: u32| quotas_meet(&quotas(false, reader), &quotas(true, writer), replicas);
+        let with_replicas = per_region.iter().zip(0..).filter(|(replicas, _)| **replicas > 0).map(|(_, region)| region);
+        let regions: Vec<u32> = if per_region.is_empty() { vec![0] } else { with_replicas.collect() };
+        if regions.iter().all(|reader| regions.iter().all(|writer| intersect(*reader, *writer))) {
             Overlap::Always
-        } else if regions.iter().all(|region| meet(*region, *region)) {
+        } else if regions.iter().all(|region| intersect(*region, *region)) {
             Overlap::WithinRegion
         } else {
             Overlap::None
         }
     }
 
-    /// Its name in `summary.json`.
+    /// Returns the name used in `summary.json`.
     pub const fn key(self) -> &'static str {
         match self {
             Overlap::None => "none",
@@ -54,53 +54,53 @@ impl Overlap {
 /// The durability and consistency guarantees that a group of clients gets from its replication settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Promise {
-    /// N.
+    /// N: the number of replicas of a key.
     pub copies: u32,
-    /// R.
+    /// R: the number of responses that a read waits for.
     pub read_answers: u32,
-    /// W: the copies that a write has when it is acknowledged.
+    /// W: the number of replicas that hold a write when it is acknowledged.
     pub write_acks: u32,
-    /// Whether every read asks a replica that has acknowledged the last write.
+    /// Whether every read queries a replica that has acknowledged the last write.
     pub overlaps: bool,
     /// Whether reads and writes overlap at least when they are coordinated in the same region.
     pub overlaps_within_region: bool,
 }
 
 impl Promise {
-    /// The guarantees of these quorum settings, when replication is not set per region.
+    /// Returns the guarantees of these quorum settings when replication is not set per region.
     pub fn from_quorums(profile: &QuorumSettings) -> Promise {
         Promise::in_regions(profile, &[])
     }
 
     fn in_regions(profile: &QuorumSettings, per_region: &[u32]) -> Promise {
-        let [copies, read_answers, write_acks] = [profile.n, profile.r, profile.copies_at_ack()].map(u32::from);
+        let [replicas, read_responses, write_acks] = [profile.n, profile.r, profile.copies_at_ack()].map(u32::from);
         let overlap =
             if profile.quorum == Quorum::Strict { Overlap::from_quorums(profile, per_region) } else { Overlap::None };
         let overlaps = overlap == Overlap::Always;
         let overlaps_within_region = overlap != Overlap::None;
-        Promise { copies, read_answers, write_acks, overlaps, overlaps_within_region }
+        Promise { copies: replicas, read_answers: read_responses, write_acks, overlaps, overlaps_within_region }
     }
 
-    /// One for each group of clients, which may have an R and a W of its own.
+    /// Returns the guarantees of each client group, since groups may override R and W.
     pub fn of_clients(config: &RunConfig) -> Vec<Promise> {
         let profiles = &config.node.profiles;
         let per_region = &config.node.per_region;
-        let of_pair = |read: &QuorumSettingsId, write: &QuorumSettingsId| {
+        let for_pair = |read: &QuorumSettingsId, write: &QuorumSettingsId| {
             let QuorumSettings { w, write_level, .. } = profiles[usize::from(write.0)];
             Promise::in_regions(&QuorumSettings { w, write_level, ..profiles[usize::from(read.0)] }, per_region)
         };
-        let of_groups = config.groups.iter().map(|group| {
+        let per_group = config.groups.iter().map(|group| {
             // A policy may choose any of the listed levels.
             let lists = group.levels.iter().map(|choice| &choice.profiles);
             let pairs = lists.flat_map(|[reads, writes]| {
-                reads.iter().flat_map(move |read| writes.iter().map(move |write| of_pair(read, write)))
+                reads.iter().flat_map(move |read| writes.iter().map(move |write| for_pair(read, write)))
             });
-            pairs.fold(of_pair(&group.profile, &group.profile), Promise::weaker)
+            pairs.fold(for_pair(&group.profile, &group.profile), Promise::weaker)
         });
-        of_groups.chain(config.groups.is_empty().then(|| Promise::in_regions(&profiles[0], per_region))).collect()
+        per_group.chain(config.groups.is_empty().then(|| Promise::in_regions(&profiles[0], per_region))).collect()
     }
 
-    /// The guarantees that both `self` and `other` give.
+    /// Returns the guarantees that both `self` and `other` give.
     fn weaker(self, other: Promise) -> Promise {
         Promise {
             copies: self.copies.min(other.copies),
@@ -122,34 +122,34 @@ impl Promise {
         }
     }
 
-    /// The cost as `(N, R + W)`, to be compared in that order.
+    /// Returns the cost as `(N, R + W)`, to be compared in that order.
     pub fn cost(self) -> (u32, u32) {
         (self.copies, self.read_answers + self.write_acks)
     }
 }
 
-/// The N, R and W that `choose` tries on a cluster of so many nodes, besides the scenario's own, in ascending order.
+/// Returns the `configured` N, R and W and the others that `choose` tries on `nodes` nodes, in ascending order.
 ///
-/// N is 2, 3, 5 or the scenario's; one copy would win every scenario without a lost disk. R and W are 1, 2, a majority
-/// or N, and wait for no more answers than an overlap needs, unless both are majorities.
-pub fn candidates(written: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
-    let mut all = std::collections::BTreeSet::from([written]);
-    for n in [2, 3, 5, written[0]].into_iter().filter(|n| *n <= nodes) {
+/// N is 2, 3, 5 or the scenario's; a single replica would win every scenario without a lost disk. R and W are 1, 2, a
+/// majority or N, and wait for no more responses than an overlap needs, unless both are majorities.
+pub fn candidates(configured: [u32; 3], nodes: u32) -> Vec<[u32; 3]> {
+    let mut quorums = std::collections::BTreeSet::from([configured]);
+    for n in [2, 3, 5, configured[0]].into_iter().filter(|n| *n <= nodes) {
         let majority = n / 2 + 1;
         let counts = [1, n.min(2), majority, n];
         let pairs = counts.into_iter().flat_map(|r| counts.map(|w| [n, r, w]));
-        all.extend(pairs.filter(|[_, r, w]| r + w <= n + 1 || [*r, *w] == [majority; 2]));
+        quorums.extend(pairs.filter(|[_, r, w]| r + w <= n + 1 || [*r, *w] == [majority; 2]));
     }
-    all.into_iter().collect()
+    quorums.into_iter().collect()
 }
 
-/// The name of the consistency level that waits for `count` of `n` replicas, if there is one.
+/// Returns the name of the consistency level that waits for `count` of `n` replicas, if there is one.
 pub fn level_of(count: u32, n: u32) -> Option<&'static str> {
-    let named = [(1, "one"), (n / 2 + 1, "quorum"), (n, "all"), (2, "two")];
-    named.into_iter().find(|(needed, _)| *needed == count).map(|(_, name)| name)
+    let names = [(1, "one"), (n / 2 + 1, "quorum"), (n, "all"), (2, "two")];
+    names.into_iter().find(|(needed, _)| *needed == count).map(|(_, name)| name)
 }
 
-/// The pairs of read and write levels that `choose` tries when replication is set per region.
+/// Returns the pairs of read and write levels that `choose` tries when replication is set per region.
 pub fn levels(regions: usize) -> Vec<[&'static str; 2]> {
     let (reads, writes): (&[&str], &[&str]) = match regions {
         0 | 1 => (&["one", "quorum", "all"], &["one", "quorum", "all"]),
@@ -166,28 +166,28 @@ mod tests {
     #[test]
     fn local_quorums_overlap_within_a_region_and_with_a_quorum_in_each() {
         let (one, quorum) = (Count::Number(1), Count::Quorum);
-        let promise = |read: (Count, Scope), write: (Count, Scope)| {
-            let [read_level, write_level] = [read, write].map(|(count, of)| Some(Level::single(count, of)));
+        let guarantees = |read: (Count, Scope), write: (Count, Scope)| {
+            let [read_level, write_level] = [read, write].map(|(count, scope)| Some(Level::single(count, scope)));
             let profile =
                 QuorumSettings { read_level, write_level, ..QuorumSettings::new((6, 2, 2), Quorum::Strict, None) };
             Promise::in_regions(&profile, &[3, 0, 3])
         };
         let local = (quorum, Scope::Local);
-        let (never, within) = (promise((one, Scope::Local), local), promise(local, local));
-        let always = promise(local, (quorum, Scope::EachRegion));
+        let (never, within) = (guarantees((one, Scope::Local), local), guarantees(local, local));
+        let always = guarantees(local, (quorum, Scope::EachRegion));
         assert_eq!(never.shortfall(within), Some("has no overlapping quorums"));
         assert_eq!(within.shortfall(always), Some("has quorums that overlap only within a region"));
         assert_eq!((always.shortfall(within), within.shortfall(never)), (None, None));
         // A quorum of four out of six replicas may miss two of a region's three.
-        assert!(!promise(local, (quorum, Scope::Any)).overlaps_within_region);
-        assert!(!promise((Count::All, Scope::Any), (one, Scope::HintsToo)).overlaps_within_region);
+        assert!(!guarantees(local, (quorum, Scope::Any)).overlaps_within_region);
+        assert!(!guarantees((Count::All, Scope::Any), (one, Scope::HintsToo)).overlaps_within_region);
     }
 
     #[test]
     fn candidates_fit_the_cluster_and_include_the_scenarios_own() {
-        let of_three = [[3, 1, 1], [3, 1, 2], [3, 1, 3], [3, 2, 1], [3, 2, 2], [3, 3, 1], [3, 3, 3]];
-        let of_two = [[2, 1, 1], [2, 1, 2], [2, 2, 1], [2, 2, 2]];
-        assert_eq!(candidates([3, 3, 3], 4), [&of_two[..], &of_three].concat());
+        let three_replicas = [[3, 1, 1], [3, 1, 2], [3, 1, 3], [3, 2, 1], [3, 2, 2], [3, 3, 1], [3, 3, 3]];
+        let two_replicas = [[2, 1, 1], [2, 1, 2], [2, 2, 1], [2, 2, 2]];
+        assert_eq!(candidates([3, 3, 3], 4), [&two_replicas[..], &three_replicas].concat());
         assert_eq!(candidates([1, 1, 1], 1), [[1, 1, 1]]);
         assert_eq!(candidates([3, 2, 2], 10).len(), 21);
     }

@@ -1,4 +1,4 @@
-//! The order of settings with the same verdict: by cost, by a metric, or along an axis.
+//! Orders settings that have the same verdict: by cost, by a metric, or along an axis.
 
 use crate::campaign::statistics::cell::Gap;
 use std::cmp::Ordering;
@@ -16,7 +16,7 @@ use crate::scenario::sweep::{points_of, written_name};
 pub enum RankBy {
     /// Settings with the preferred values of the metric come first.
     Metric {
-        /// The number.
+        /// The metric to rank by.
         query: Query,
         /// Whether the highest value comes first.
         prefers_more: bool,
@@ -33,30 +33,30 @@ pub enum RankBy {
 }
 
 impl RankBy {
-    /// Splits `highest NAME` or `lowest NAME` into whether more is preferred, and the name.
+    /// Splits `highest NAME` or `lowest NAME` into whether higher values are preferred, and the name.
     pub(crate) fn direction(text: &str) -> (Option<bool>, &str) {
-        let after =
+        let strip =
             |(word, prefers_more): (&str, bool)| Some((Some(prefers_more), text.strip_prefix(word)?.trim_start()));
-        [("highest ", true), ("lowest ", false)].into_iter().find_map(after).unwrap_or((None, text))
+        [("highest ", true), ("lowest ", false)].into_iter().find_map(strip).unwrap_or((None, text))
     }
 
-    /// Along the axis with this number.
-    pub(crate) fn axis(loaded: &Loaded, at: usize) -> RankBy {
-        let axis = &loaded.base.sweep.axes[at];
+    /// Creates a ranking along the axis with this index.
+    pub(crate) fn axis(loaded: &Loaded, index: usize) -> RankBy {
+        let axis = &loaded.base.sweep.axes[index];
         let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
         // These labels are not numbers, so they rank last.
         let is_finite = |label: &&String| !["unlimited", "never", "forever"].contains(&label.as_str());
         let unit = AxisUnit::of(&labels.iter().filter(is_finite).cloned().collect::<Vec<_>>());
         let value = |label: String| match unit {
             Some(unit) => unit.number(&label),
-            None => labels.iter().position(|known| *known == label).map(|value| value as f64),
+            None => labels.iter().position(|other| *other == label).map(|value| value as f64),
         };
         let values =
-            loaded.settings.iter().map(|setting| value(setting.values[at].value.label()).unwrap_or(f64::INFINITY));
+            loaded.settings.iter().map(|setting| value(setting.values[index].value.label()).unwrap_or(f64::INFINITY));
         RankBy::Axis { name: written_name(&axis.name).into(), is_numeric: unit.is_some(), values: values.collect() }
     }
 
-    /// The order in words: `lowest put.latency.p99`, `fewest nodes`.
+    /// Describes the order, as in `lowest put.latency.p99` or `fewest nodes`.
     fn words(&self) -> String {
         match self {
             RankBy::Metric { query, prefers_more: true } => format!("highest {}", subject(query)),
@@ -67,21 +67,23 @@ impl RankBy {
         }
     }
 
-    /// Whether it is an axis of whole numbers with a name in the plural, such as `nodes`.
+    /// Returns whether this is an axis of integers with a plural name, such as `nodes`.
     pub(super) fn counts_things(&self) -> bool {
         matches!(self, RankBy::Axis { name, is_numeric: true, values }
             if name.ends_with('s') && !name.ends_with("ss") && values.iter().all(|value| value.trunc() == *value))
     }
 
-    /// The start of the sentence that the setting named `called` ranks first. The caller appends "the bounds".
-    pub(super) fn claim(&self, setting: usize, called: &str) -> String {
+    /// Starts the sentence saying that a setting ranks first. The caller appends "the bounds".
+    pub(super) fn claim(&self, setting: usize, setting_name: &str) -> String {
         match self {
             RankBy::Axis { name, values, .. }
-                if self.counts_things() && values[setting] > 1.0 && called == format!("{name}={}", values[setting]) =>
+                if self.counts_things()
+                    && values[setting] > 1.0
+                    && setting_name == format!("{name}={}", values[setting]) =>
             {
                 format!("{} {name} are the fewest that meet", values[setting])
             }
-            _ => format!("{called} has the {} of the settings that meet", self.words()),
+            _ => format!("{setting_name} has the {} of the settings that meet", self.words()),
         }
     }
 
@@ -93,7 +95,7 @@ impl RankBy {
     }
 }
 
-/// An order of the settings.
+/// A total order of the settings.
 pub(crate) struct Ranking<'a> {
     /// The requested ranking; `None` if there is none, or if no run has its metric.
     pub by: Option<&'a RankBy>,
@@ -103,7 +105,7 @@ pub(crate) struct Ranking<'a> {
 
 #[derive(Clone, Copy, PartialEq)]
 struct Key {
-    /// Its place in the requested ranking, as [`Cell::rank`](crate::campaign::statistics::cell::Cell::rank) gives it.
+    /// The position in the requested ranking, from [`Cell::rank`](crate::campaign::statistics::cell::Cell::rank).
     place: (u8, f64),
     cost: (u32, u32),
     lacks_samples: bool,
@@ -115,22 +117,23 @@ fn compare_places(a: &(u8, f64), b: &(u8, f64)) -> Ordering {
 
 impl<'a> Ranking<'a> {
     pub fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
-        let is = |gap: Gap, setting: usize| evidence.ranks[setting].value == Err(gap);
-        let by = by.filter(|by| by.query().is_none() || !(0..contenders.len()).all(|setting| is(Gap::NoData, setting)));
-        let place = |setting: usize| match by {
+        let has_gap = |gap: Gap, setting: usize| evidence.ranks[setting].value == Err(gap);
+        let by =
+            by.filter(|by| by.query().is_none() || !(0..contenders.len()).all(|setting| has_gap(Gap::NoData, setting)));
+        let rank = |setting: usize| match by {
             None => (0, 0.0),
             Some(RankBy::Axis { values, .. }) => (0, values[setting]),
             Some(RankBy::Metric { prefers_more, .. }) => evidence.ranks[setting].rank(*prefers_more),
         };
         let mut keys = vec![Key { place: (0, 0.0), cost: (0, 0), lacks_samples: false }; contenders.len()];
-        // A candidate ranks as its worst case that has the number.
+        // A candidate is ranked by its worst case among those that have the metric.
         for cases in super::cases::candidates(contenders) {
             let with_data =
-                cases.iter().filter(|case| by.and_then(RankBy::query).is_none() || !is(Gap::NoData, **case));
+                cases.iter().filter(|case| by.and_then(RankBy::query).is_none() || !has_gap(Gap::NoData, **case));
             let key = Key {
-                place: with_data.map(|case| place(*case)).max_by(compare_places).unwrap_or(place(cases[0])),
+                place: with_data.map(|case| rank(*case)).max_by(compare_places).unwrap_or(rank(cases[0])),
                 cost: cases.iter().map(|case| contenders[*case].cost()).max().unwrap_or_default(),
-                lacks_samples: cases.iter().any(|case| is(Gap::TooFewSamples, *case)),
+                lacks_samples: cases.iter().any(|case| has_gap(Gap::TooFewSamples, *case)),
             };
             for case in &cases {
                 keys[*case] = key;
@@ -139,12 +142,12 @@ impl<'a> Ranking<'a> {
         Ranking { by, keys }
     }
 
-    /// The setting's value in the requested ranking; lower is better. 0 if no ranking was requested.
+    /// Returns the setting's value in the requested ranking, where lower is better, or 0 if no ranking was requested.
     pub(super) fn key(&self, setting: usize) -> f64 {
         if let (0, value) = self.keys[setting].place { value } else { f64::INFINITY }
     }
 
-    /// Whether the setting has too few samples to be ranked.
+    /// Returns whether the setting has too few samples to be ranked.
     pub fn lacks_samples(&self, setting: usize) -> bool {
         self.keys[setting].lacks_samples
     }

@@ -1,4 +1,4 @@
-//! N, R, W and the consistency levels of a setting, for tables and advice.
+//! Resolves and labels a setting's N, R, W and consistency levels for tables and advice.
 
 use super::promise::Overlap;
 use crate::cluster::config::RunConfig;
@@ -8,21 +8,21 @@ use crate::scenario::levels::{self, Answers, QuorumOverride, Replicas};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
-/// Joins the levels of clients that differ in a label, as in `W=1&quorum`.
+/// The separator between differing client levels in a label, as in `W=1&quorum`.
 pub(crate) const LEVEL_SEPARATOR: &str = "&";
 
-/// N, R and W of a setting as its runs have them.
+/// The effective N, R and W of a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Replication {
     /// The number of replicas of a key.
     pub n: u8,
-    /// Answers that a read waits for.
+    /// The number of responses that a read waits for.
     pub r: u8,
-    /// Answers that a write waits for.
+    /// The number of responses that a write waits for.
     pub w: u8,
     /// Whether the quorum is strict or sloppy.
     pub quorum: Quorum,
-    /// Members at the start.
+    /// The initial number of members.
     pub nodes: usize,
     /// The consistency levels of reads and of writes, where they are not plain counts.
     pub levels: [Option<Level>; 2],
@@ -31,21 +31,21 @@ pub struct Replication {
 }
 
 impl Replication {
-    /// The N, R and W of operations that do not override them.
+    /// Returns the N, R and W of operations that do not override them.
     pub fn of(config: &RunConfig) -> Replication {
         Replication::of_profile(&config.node.profiles[0], &config.node.per_region, config.ring.initial_members.len())
     }
 
-    /// The N, R and W that the clients of a setting use.
+    /// Returns the N, R and W that a setting's clients use.
     pub(crate) fn of_setting(spec: &Spec, config: &RunConfig) -> Replication {
         ClientLevels::from_spec(spec).replication(config.ring.initial_members.len())
     }
 
-    /// The default N, R and W of a setting, with the consistency levels as the scenario names them. A run keeps only
-    /// the count of a level such as `quorum`.
+    /// Returns a setting's default N, R and W, with the consistency levels as the scenario names them. A run
+    /// configuration keeps only the count of a level such as `quorum`.
     pub(crate) fn of_cluster(spec: &Spec, config: &RunConfig) -> Replication {
-        let written = &spec.cluster.replication;
-        Replication { levels: [written.read_level, written.write_level], ..Replication::of(config) }
+        let declared = &spec.cluster.replication;
+        Replication { levels: [declared.read_level, declared.write_level], ..Replication::of(config) }
     }
 
     pub(crate) fn of_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
@@ -55,25 +55,25 @@ impl Replication {
         Replication { n, r, w, quorum, nodes, levels, overlap }
     }
 
-    /// R and W: the names of their levels, or their counts.
+    /// Returns the labels of R and W: level names or counts.
     pub(crate) fn labels(&self) -> [String; 2] {
         [levels::label(self.r.into(), self.levels[0]), levels::label(self.w.into(), self.levels[1])]
     }
 }
 
-/// N as operators give it: `3 per region`, where several regions have equally many copies.
+/// Formats N as operators write it: `3 per region` if several regions have the same number of replicas.
 pub(crate) fn copies_label(n: u8, per_region: &[u32]) -> String {
     match per_region {
-        [each, _, ..]
-            if per_region.iter().all(|copies| copies == each) && per_region.iter().sum::<u32>() == u32::from(n) =>
+        [first, _, ..]
+            if per_region.iter().all(|count| count == first) && per_region.iter().sum::<u32>() == u32::from(n) =>
         {
-            format!("{each} per region")
+            format!("{first} per region")
         }
         _ => n.to_string(),
     }
 }
 
-/// Whether a group of clients reads, and whether it writes.
+/// Returns whether a client group reads, and whether it writes.
 pub(super) fn reads_and_writes(group: &ClientGroup) -> [bool; 2] {
     [group.reads(), group.writes()]
 }
@@ -95,7 +95,7 @@ struct UsedLevel {
     answers: Answers,
     /// The level as the scenario names it, even if it amounts to a count.
     written: Option<Level>,
-    /// An inherited level is listed apart from an equal one of a group, so that each value of an axis has its own label.
+    /// Keeps an inherited level distinct from a group's equal one, so that each axis value gets its own label.
     is_inherited: bool,
 }
 
@@ -104,20 +104,20 @@ impl ClientLevels {
         let cluster = &spec.cluster.replication;
         let replicas = Replicas::of(spec, &NameTable::of(spec));
         let sides = [0, 1].map(|side| {
-            let used = |quorums: QuorumOverride| {
+            let resolve = |quorums: QuorumOverride| {
                 let (count, level) = [quorums.r, quorums.w][side];
                 let is_inherited = count.is_none() && level.is_none();
-                let written = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
-                UsedLevel { answers: replicas.answers(quorums)[side], written, is_inherited }
+                let declared = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
+                UsedLevel { answers: replicas.answers(quorums)[side], written: declared, is_inherited }
             };
             let groups = spec.clients.iter().filter(|group| reads_and_writes(group)[side]);
-            let mut all = Vec::new();
-            for level in groups.flat_map(QuorumOverride::all_of_group).map(used) {
-                if !all.contains(&level) {
-                    all.push(level);
+            let mut distinct = Vec::new();
+            for level in groups.flat_map(QuorumOverride::all_of_group).map(resolve) {
+                if !distinct.contains(&level) {
+                    distinct.push(level);
                 }
             }
-            if all.is_empty() { vec![used(QuorumOverride::default())] } else { all }
+            if distinct.is_empty() { vec![resolve(QuorumOverride::default())] } else { distinct }
         });
         let n = spec.clients.iter().map(|group| group.n.unwrap_or(cluster.n)).max().unwrap_or(cluster.n);
         let quorums = spec.clients.iter().map(|group| group.quorum.unwrap_or(cluster.quorum));
@@ -125,7 +125,7 @@ impl ClientLevels {
         ClientLevels { n: n as u8, quorum, per_region: replicas.per_region, sides }
     }
 
-    /// Where groups differ, R and W are those that wait for the fewest answers.
+    /// Returns the combined N, R and W. If groups differ, R and W are those that wait for the fewest responses.
     pub fn replication(&self, nodes: usize) -> Replication {
         let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|level| level.answers.count).expect("it has one");
         let levels = self.sides.each_ref().map(weakest);
@@ -134,16 +134,21 @@ impl ClientLevels {
         Replication { n: self.n, r, w, quorum: self.quorum, nodes, levels, overlap: self.overlap() }
     }
 
-    /// N, R and W: `2`, `quorum`, or `1&quorum` where groups differ.
+    /// Returns the labels of N, R and W: `2`, `quorum`, or `1&quorum` if groups differ.
     pub fn labels(&self) -> [String; 3] {
         let [r, w] = self.sides.each_ref().map(|side| {
-            let all: Vec<String> = side.iter().map(|level| levels::label(level.answers.count, level.written)).collect();
-            if all.iter().all(|label| *label == all[0]) { all[0].clone() } else { all.join(LEVEL_SEPARATOR) }
+            let labels: Vec<String> =
+                side.iter().map(|level| levels::label(level.answers.count, level.written)).collect();
+            if labels.iter().all(|label| *label == labels[0]) {
+                labels[0].clone()
+            } else {
+                labels.join(LEVEL_SEPARATOR)
+            }
         });
         [copies_label(self.n, &self.per_region), r, w]
     }
 
-    /// The weakest overlap of any group's reads with any group's writes.
+    /// Returns the weakest overlap of any group's reads with any group's writes.
     pub fn overlap(&self) -> Overlap {
         let [reads, writes] = &self.sides;
         let occurs = |overlap: &Overlap| {

@@ -1,17 +1,18 @@
-//! How many seeds each setting gets.
+//! Stopping rules, which decide how many seeds each setting gets.
 //!
-//! Seeds are added in rounds, and a setting is judged only when its round is complete. So the runs of a sweep depend on
-//! neither the number of jobs nor interruptions.
+//! Seeds are added in rounds, and a setting is evaluated only when its round is complete. The runs of a sweep therefore
+//! depend on neither the number of jobs nor interruptions.
 
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 
-/// The seeds added between interim analyses. With fewer, a streak of similar runs would stop the sweep too often.
+/// The number of seeds added between interim analyses. With fewer, a streak of similar runs would stop the sweep too
+/// often.
 pub(crate) const PRECISION_STEP: usize = 10;
 
-/// The rule that ends the runs of a setting. The seeds of a campaign are the budget.
+/// The stopping rule for the runs of a setting. The campaign's seeds are the budget.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub enum Sampling {
-    /// All seeds.
+    /// Run all seeds.
     #[default]
     Fixed,
     /// Add seeds until the best-ranked setting that has not failed meets all bounds.
@@ -20,7 +21,7 @@ pub enum Sampling {
     Precision {
         /// The relative precision, such as 0.02 for 2 %.
         target: f64,
-        /// The seeds of the first round.
+        /// The number of seeds in the first round.
         first: usize,
     },
 }
@@ -29,7 +30,7 @@ pub enum Sampling {
 impl Eq for Sampling {}
 
 impl Sampling {
-    /// The numbers of seeds after which a setting is judged.
+    /// Returns the seed counts after which a setting is evaluated.
     pub fn analyses(self, budget: usize) -> Vec<usize> {
         let first = match self {
             Sampling::Fixed => budget,
@@ -40,14 +41,15 @@ impl Sampling {
         std::iter::successors(Some(first), next).take_while(|seeds| *seeds < budget).chain([budget]).collect()
     }
 
-    /// Whether a sweep with this rule can resume one that ran `seeds` seeds with the rule `earlier`.
+    /// Returns whether a sweep with this rule can resume one that ran `seeds` seeds with the rule `earlier`.
     pub fn continues(self, earlier: Sampling, seeds: usize) -> bool {
         match (self, earlier) {
             (Sampling::Fixed, _) | (Sampling::Choice, Sampling::Choice) => true,
             (Sampling::Precision { first, .. }, Sampling::Fixed) => seeds <= first,
-            (Sampling::Precision { target, first }, Sampling::Precision { target: looser, first: same }) => {
-                target <= looser && first == same
-            }
+            (
+                Sampling::Precision { target, first },
+                Sampling::Precision { target: earlier_target, first: earlier_first },
+            ) => target <= earlier_target && first == earlier_first,
             _ => false,
         }
     }

@@ -1,7 +1,7 @@
-//! The bounds of a scenario, and the verdict on one of them over some runs of a setting.
+//! A scenario's bounds, and their statistical evaluation over the runs of a setting.
 //!
-//! A `requirement` takes a `reading` of each run, and `verdict` says which statistic of them it judges. A bound on a
-//! percentile of latency is one on a share: that of the operations that are too slow or fail.
+//! `requirement` collects the bounds, `reading` extracts each run's measurement, and `verdict` picks the statistic to
+//! test. A bound on a latency percentile is treated as a bound on the fraction of operations that are too slow or fail.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -18,12 +18,13 @@ pub use verdict::InterimAnalysis;
 
 /// The verdict on whether a setting meets one bound, or all bounds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[doc(alias = "Verdict")]
 pub enum Fit {
-    /// The whole confidence interval is on the good side, after all the seeds that were planned.
+    /// The whole confidence interval is within the limit, after all planned seeds.
     Meets,
-    /// More seeds or longer runs are needed. `choose` does not run them for a setting that ranks below its answer.
+    /// More seeds or longer runs are needed. `choose` skips them for a setting that ranks below its recommendation.
     Undecided,
-    /// The whole confidence interval is on the wrong side of the limit.
+    /// The whole confidence interval is beyond the limit.
     Fails,
 }
 
@@ -32,7 +33,7 @@ keyed!(Fit, Fit::ALL, Fit::key);
 impl Fit {
     pub const ALL: [Fit; 3] = [Fit::Meets, Fit::Undecided, Fit::Fails];
 
-    /// Its name in result files.
+    /// Returns the verdict's name in result files.
     pub const fn key(self) -> &'static str {
         match self {
             Fit::Meets => "meets",
@@ -43,32 +44,33 @@ impl Fit {
 }
 
 record! {
-    /// A limit on a metric, or a property, that every setting is held to.
+    /// A limit on a metric, or a property, that every setting must meet.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
+    #[doc(alias = "SLO")]
     pub struct Bound {
-        /// `get.latency.p999 in down < 20 ms`.
+        /// The bound as text, such as `get.latency.p999 in down < 20 ms`.
         pub text: String,
-        /// The number of the expectation that it comes from, from 0.
+        /// The zero-based index of the expectation that defines the bound.
         pub expectation: usize,
         /// The metric's column; `None` for a property.
         pub metric: Option<String>,
-        /// `None` for the whole run.
+        /// The measurement window; `None` for the whole run.
         pub window: Option<String>,
-        /// In the metric's unit; `None` for a property.
+        /// The limit in the metric's unit; `None` for a property.
         pub limit: Option<f64>,
-        /// Whether smaller values meet it.
+        /// Whether the limit is an upper limit.
         pub is_upper: bool,
         /// How a value is compared with the limit; `None` for a property.
         pub comparison: Option<BoundKind> [Sparse],
-        /// The clients, nodes or step that it is narrowed to, such as `of app`; `None` if it is about all.
+        /// The clients, nodes or step that the bound is narrowed to, such as `of app`; `None` if it covers all.
         pub scope: Option<String> [Sparse],
     }
 }
 
 keyed!(BoundKind, COMPARISONS.map(|(kind, _)| kind), BoundKind::word);
 
-/// The comparisons that a bound may have, with their signs.
+/// The comparisons that a bound supports, with their symbols.
 pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
     (BoundKind::Below, "<"),
     (BoundKind::AtMost, "≤"),
@@ -78,7 +80,8 @@ pub(crate) const COMPARISONS: [(BoundKind, &str); 5] = [
 ];
 
 impl Bound {
-    /// The sign of its comparison. A bound on a share has the mirrored sign on the complement of that share.
+    /// Returns the comparison symbol. `is_mirrored` flips it, to state a bound on a fraction in terms of its
+    /// complement.
     pub(crate) fn sign(&self, is_mirrored: bool) -> Option<&'static str> {
         sign(match (is_mirrored, self.comparison?) {
             (true, BoundKind::Below) => BoundKind::Above,
@@ -91,27 +94,28 @@ impl Bound {
 }
 
 fn sign(comparison: BoundKind) -> Option<&'static str> {
-    COMPARISONS.into_iter().find(|(kind, _)| *kind == comparison).map(|(_, sign)| sign)
+    COMPARISONS.into_iter().find(|(kind, _)| *kind == comparison).map(|(_, symbol)| symbol)
 }
 
 record! {
     /// The verdict on one bound in one setting.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
+    #[doc(alias = "BoundVerdict")]
     pub struct BoundFit {
         pub fit: Fit,
-        /// The value that tables show, or the statistic that the bound's `over` names; for a property, the share of runs that
-        /// violate it. A latency that failed operations reach has none, nor has a time that is known only from below.
+        /// The value shown in tables, or the statistic named by the bound's `over`; for a property, the fraction of
+        /// violating runs. Absent for a latency that failed operations reach, and for a time with only a lower bound.
         pub value: Option<f64> [Rounded],
-        /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure. If every
-        /// run is judged, they are the range of the runs.
+        /// The ends of the confidence interval, which is wider than 95 % so that all verdicts jointly have 95 %
+        /// confidence. If the bound applies to each run, they are the range of the runs.
         pub low: Option<f64> [Rounded],
         pub high: Option<f64> [Rounded],
-        /// The runs whose own value breaks the bound.
+        /// The number of runs whose own value violates the bound.
         pub violated_runs: usize,
-        /// Why there is no verdict, or how many runs may be worse than any that it rests on.
+        /// The reason why there is no verdict, or how rare a problem the runs may have missed.
         pub note: String,
-        /// The share of operations that failed or never ended, if they reach the percentile.
+        /// The fraction of failed or unfinished operations, if they reach the percentile.
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }

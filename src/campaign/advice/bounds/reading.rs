@@ -1,4 +1,4 @@
-//! What one run has measured of the quantity that a bound limits.
+//! Extracts one run's measurement of the quantity that a bound limits.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -21,10 +21,11 @@ use crate::measure::{Metric, MetricValue};
 /// One run's measurement of the quantity that a bound limits.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Reading {
-    /// A share with its counts. For a share of successes the events are the failures.
+    /// The counts behind a fraction. For a success rate, the events are the failures.
     Events(Events),
-    /// For a bound on a percentile. `beyond` counts the operations that failed or were slower than the limit, and
-    /// `near` those slower than halfway between the median and the limit.
+    /// The counts for a bound on a percentile. `over_limit` counts the operations that failed or exceeded the limit,
+    /// and
+    /// `near_limit` those slower than halfway between the median and the limit.
     Slow {
         beyond: Events,
         near: u64,
@@ -37,18 +38,18 @@ pub enum Reading {
     AtLeast(f64),
     /// The run had nothing to measure.
     Absent,
-    /// It had nothing to measure because none of the events happened, which meets any upper bound.
+    /// The run had nothing to measure because no event occurred, which meets any upper bound.
     NoEvent,
     TooFewSamples,
-    /// The run failed, or did not keep the value.
+    /// The run failed, or did not store the value.
     Unknown,
-    /// An earlier format did not keep the latencies.
+    /// The results have an older format without the latencies.
     NotStored,
-    /// The configuration rules the property out.
+    /// The property cannot hold in this configuration.
     Impossible,
     /// The harm did not occur, and the configuration guarantees that it cannot.
     GuaranteedZero,
-    /// From a run that the user scaled down with `sample`: the value, its counts if it is a share, and the evidence
+    /// A run that the user scaled down with `sample`: the value, its counts if it is a fraction, and the evidence
     /// behind it.
     Sampled {
         value: Option<f64>,
@@ -77,13 +78,13 @@ impl Reading {
     }
 }
 
-/// Whether a guarantee meets the bound, and no run contradicts it. No number of seeds is needed then.
+/// Returns whether a guarantee meets the bound and no run contradicts it, in which case any number of seeds suffices.
 pub(in crate::campaign::advice) fn are_guaranteed_zeros(readings: &[Reading]) -> bool {
     readings.contains(&Reading::GuaranteedZero)
         && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
 }
 
-/// The failures of a sampled run, if they alone reach a percentile of latency.
+/// Returns a reading from the failures of a sampled run, if they alone reach a latency percentile.
 fn failures_in_sample(
     metric: &Metric,
     row: &Row,
@@ -98,27 +99,33 @@ fn failures_in_sample(
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
 }
 
-/// Recovers the event and operation counts behind a share, if the run has them. `row` only has counts for all clients
-/// together.
-fn counts(query: &Query, share: f64, row: &Row, for_bound: &dyn Fn(&Metric) -> Option<MetricValue>) -> Option<Events> {
+/// Recovers the event and operation counts behind a fraction, if the run has them. `row` only has counts for all
+/// clients together.
+fn counts(
+    query: &Query,
+    fraction: f64,
+    row: &Row,
+    for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
+) -> Option<Events> {
     let number = |metric: Metric| match query.narrow.client {
         Some(_) => for_bound(&metric)?.number(),
         None => row.number_during(query.narrow.window.as_deref(), &metric),
     };
-    let (share, operations) = match query.metric {
+    let (fraction, operations) = match query.metric {
         Metric::LostFraction => return row.events(HarmKind::LostWrites),
         Metric::StaleFraction => {
-            (share, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
+            (fraction, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
         }
-        Metric::Success(op) => (1.0 - share, number(Metric::Count(op))?),
-        Metric::MultiGetSuccess => (1.0 - share, number(Metric::MultiGetCount)?),
+        Metric::Success(op) => (1.0 - fraction, number(Metric::Count(op))?),
+        Metric::MultiGetSuccess => (1.0 - fraction, number(Metric::MultiGetCount)?),
         _ => return None,
     };
-    Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })
+    Some(Events { count: (fraction * operations).round() as u64, operations: operations.round() as u64 })
 }
 
 impl Requirement {
-    /// Whether a guarantee rules the harm out, and this run does not refute it. One run that does voids it for all.
+    /// Returns whether a guarantee rules the harm out and this run does not refute it. One refuting run voids it for
+    /// all.
     fn is_ruled_out(&self, run: &RunSummary, row: &Row) -> bool {
         let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
         self.guarantees_of_zero().into_iter().all(|property| {
@@ -133,20 +140,27 @@ impl Requirement {
         self.read_latencies(latencies)?.events()
     }
 
-    /// Measures a bound on a percentile from a run's latencies; `None` for other bounds, or without latencies.
+    /// Measures a bound on a percentile from a run's latencies. Returns `None` for other bounds, or without latencies.
     pub fn read_latencies(&self, latencies: &Distributions) -> Option<Reading> {
         let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };
-        let from = ((limit * 1e6).round() as u64)
+        let threshold_ns = ((limit * 1e6).round() as u64)
             .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
         let times = latencies.times(percentile)?;
-        let beyond = Events { count: times.count_at_least(from, self.bound.is_upper), operations: times.total_count() };
-        Some(Reading::Slow { beyond, near: times.count_above_midpoint(from), time_ns: times.quantile(percentile.q) })
+        let over_limit =
+            Events { count: times.count_at_least(threshold_ns, self.bound.is_upper), operations: times.total_count() };
+        Some(Reading::Slow {
+            beyond: over_limit,
+            near: times.count_above_midpoint(threshold_ns),
+            time_ns: times.quantile(percentile.q),
+        })
     }
 
     /// Extracts a run's measurement for this bound.
     pub(in crate::campaign::advice) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions) -> Reading {
         match &self.target {
-            _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
+            _ if self.settings.as_ref().is_some_and(|settings| settings.binary_search(&run.setting).is_err()) => {
+                Reading::Exempt
+            }
             _ if self.is_about_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, sampled, .. } => {
@@ -161,7 +175,7 @@ impl Requirement {
                         failures_in_sample(&query.metric, row, &for_bound).or(unmeasured).unwrap_or(Reading::Absent)
                     }
                     Some(MetricValue::NothingToMeasure) => match row.absence(query) {
-                        // A sample may have missed the events.
+                        // A sampled run may have missed the events.
                         Some(_) if self.bound.is_upper && basis.is_none() => {
                             if self.is_ruled_out(run, row) {
                                 Reading::GuaranteedZero
@@ -179,17 +193,17 @@ impl Requirement {
                             .unwrap_or(events.map_or(Reading::Value(value), Reading::Events))
                     }
                     Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
-                    Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),
+                    Some(MetricValue::AtLeast(minimum)) => Reading::AtLeast(minimum),
                     Some(MetricValue::TooFewSamples) => Reading::TooFewSamples,
                     Some(MetricValue::NotJudged) | None => Reading::Unknown,
                 }
             }
-            Target::Properties { asserted, is_all, in_doubt } => {
+            Target::Properties { asserted, is_all, in_doubt: has_sampling_caveat } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings =
                     run.checks.properties.iter().zip(&run.findings).filter(|(property, _)| asserted.contains(property));
-                let late = run.late_write();
-                let findings = findings.filter(|(property, _)| !(*is_all && late.excuses(**property)));
+                let late_write = run.late_write();
+                let findings = findings.filter(|(property, _)| !(*is_all && late_write.excuses(**property)));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 if asserted.is_empty() && !is_all {
                     Reading::Impossible
@@ -199,7 +213,7 @@ impl Requirement {
                     Reading::Value(1.0)
                 } else if findings.iter().any(|finding| **finding != Finding::Held) {
                     Reading::Unknown
-                } else if in_doubt.get(run.setting as usize) == Some(&true) {
+                } else if has_sampling_caveat.get(run.setting as usize) == Some(&true) {
                     Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
                 } else {
                     Reading::Value(0.0)
@@ -208,13 +222,13 @@ impl Requirement {
         }
     }
 
-    /// Whether a run's reading lacks what pooling needs: its weight or its samples.
+    /// Returns whether pooling needs a weight or samples, which a run's reading lacks.
     pub(in crate::campaign::advice) fn needs_whole_row(&self) -> bool {
-        let pools = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
-        self.percentile().is_none() && self.query().is_some_and(pools)
+        let is_pooled = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
+        self.percentile().is_none() && self.query().is_some_and(is_pooled)
     }
 
-    /// What a run adds to the pooled number, if its reading is not enough.
+    /// Returns a run's contribution to the pooled value, if its reading is not enough.
     pub(in crate::campaign::advice) fn part_of(
         &self,
         reading: Reading,

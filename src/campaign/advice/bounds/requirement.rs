@@ -1,4 +1,4 @@
-//! The expectations that bound every setting, each with what is needed to judge it.
+//! Collects the expectations that apply to every setting as bounds.
 
 use super::reading::Reading;
 use super::{Bound, sign};
@@ -14,22 +14,21 @@ use crate::measure::metrics::Unit;
 use crate::measure::{Metric, humanize};
 use crate::scenario::Loaded;
 
-/// A bound, together with the data needed to judge it.
+/// A bound, together with the data needed to evaluate it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Requirement {
-    /// What is stored of it.
+    /// The bound as stored in results.
     pub bound: Bound,
     pub(super) target: Target,
     /// For a bound on nines: the computed value of each setting, which needs no run. Empty for other bounds.
     pub(super) known: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     pub(super) settings: Option<Vec<u32>>,
-    /// By setting: the clients that have the guarantees which rule out the harm that this bound limits. Empty for any other
-    /// bound.
+    /// By setting: the clients whose guarantees rule out the harm that this bound limits. Empty for any other bound.
     pub(super) ruled_out: Vec<Option<Narrow>>,
-    /// The statistic of the runs that the expectation names.
+    /// The statistic over runs that the expectation names.
     pub(super) over: Option<Over>,
-    /// Whether a sweep needs enough samples in each run to pass it. For `--require`, all runs together are enough.
+    /// Whether each run needs enough samples for a sweep to pass. For `--require`, the pooled samples suffice.
     pub(super) needs_samples_per_run: bool,
     /// This bound, narrowed to each region and each group of clients.
     pub(in crate::campaign::advice) parts: Vec<(ClientSubset, Requirement)>,
@@ -42,14 +41,14 @@ pub(super) enum Target {
         kind: BoundKind,
         limit: f64,
         percentile: Option<Percentile>,
-        /// By setting: the query, if the user has made that setting a sample.
+        /// By setting: the query, if the user has scaled that setting down with `sample`.
         sampled: Vec<Option<SampledQuery>>,
     },
-    /// What is asserted in each setting.
+    /// The properties asserted in each setting.
     Properties {
         asserted: Vec<Vec<Property>>,
         is_all: bool,
-        /// By setting: whether the setting is a scaled-down sample, in which the absence of a violation proves nothing.
+        /// By setting: whether the setting is sampled, so that the absence of a violation proves nothing.
         in_doubt: Vec<bool>,
     },
 }
@@ -57,19 +56,20 @@ pub(super) enum Target {
 /// Collects the expectations that act as bounds on every setting. Expectations with `where`, `versus` or `along`
 /// describe particular settings, and those that need to hold for only some seeds are demonstrations; both are skipped.
 pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requirement> {
-    let mut found = Vec::new();
-    for (number, (written, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
-        let is_particular = written.where_.is_some() || written.versus.is_some() || written.along.is_some();
-        if is_particular || matches!(expectation.over, Some(Over::Some | Over::Share(_))) {
+    let mut requirements = Vec::new();
+    for (index, (declared, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
+        let is_setting_specific = declared.where_.is_some() || declared.versus.is_some() || declared.along.is_some();
+        if is_setting_specific || matches!(expectation.over, Some(Over::Some | Over::Share(_))) {
             continue;
         }
         match &expectation.subject {
             Subject::Property { must_break: true, .. } => {}
             Subject::Property { properties, is_all, .. } => {
-                let text = if *is_all { "all properties".into() } else { written.property.clone().unwrap_or_default() };
+                let text =
+                    if *is_all { "all properties".into() } else { declared.property.clone().unwrap_or_default() };
                 let bound = Bound {
                     text,
-                    expectation: number,
+                    expectation: index,
                     metric: None,
                     window: None,
                     limit: None,
@@ -78,44 +78,53 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                     scope: None,
                 };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all, in_doubt: Vec::new() };
-                found.push(Requirement::in_all_settings(bound, target));
+                requirements.push(Requirement::in_all_settings(bound, target));
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
                 let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
-                found.extend(limits.filter_map(|(kind, limit)| {
+                requirements.extend(limits.filter_map(|(kind, limit)| {
                     let requirement_for = |query: &Query| {
-                        let plain = Requirement::new(number, query, kind, limit)?.over(expectation.over);
+                        let base = Requirement::new(index, query, kind, limit)?.over(expectation.over);
                         Some(Requirement {
                             settings: settings.clone(),
-                            ruled_out: plain.ruled_out_in(loaded),
+                            ruled_out: base.ruled_out_in(loaded),
                             needs_samples_per_run: !loaded.has_required_bounds(),
-                            ..plain
+                            ..base
                         })
                     };
-                    let parts = bound_rule::parts(loaded, expectation).into_iter();
-                    let parts =
-                        parts.filter_map(|part| requirement_for(&part.query).map(|requirement| (part, requirement)));
-                    Some(Requirement { parts: parts.collect(), ..requirement_for(query)? })
+                    let subsets = bound_rule::parts(loaded, expectation).into_iter();
+                    let subsets = subsets
+                        .filter_map(|subset| requirement_for(&subset.query).map(|requirement| (subset, requirement)));
+                    Some(Requirement { parts: subsets.collect(), ..requirement_for(query)? })
                 }));
             }
         }
     }
     if doubts_affect_verdict(loaded) {
-        for requirement in &mut found {
+        for requirement in &mut requirements {
             requirement.mark_samples(loaded);
         }
     }
-    found
+    requirements
 }
 
 impl Requirement {
     fn in_all_settings(bound: Bound, target: Target) -> Requirement {
-        let (known, ruled_out, parts) = Default::default();
-        Requirement { bound, target, known, settings: None, ruled_out, over: None, needs_samples_per_run: false, parts }
+        let (computed_nines, guaranteed_clients, subsets) = Default::default();
+        Requirement {
+            bound,
+            target,
+            known: computed_nines,
+            settings: None,
+            ruled_out: guaranteed_clients,
+            over: None,
+            needs_samples_per_run: false,
+            parts: subsets,
+        }
     }
 
-    /// `None` for a comparison that has no good side, such as `close_to`.
+    /// Creates a requirement. Returns `None` for a comparison that is not one-sided, such as `close_to`.
     pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
         let unit = query.metric.unit();
         let comparison = Some(kind);
@@ -136,21 +145,21 @@ impl Requirement {
             comparison,
             scope: scope(query),
         };
-        // A lower bound on the maximum only asks for one slow operation per run, so it cannot be judged as a share.
+        // A lower bound on the maximum requires only one slow operation per run, so it is no bound on a fraction.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
         Some(Requirement::in_all_settings(bound, target))
     }
 
-    /// Judges the mean or the median of the runs, where it would otherwise judge each of them.
+    /// Applies the bound to the mean or median of the runs, if it would otherwise apply to each run.
     pub(super) fn over(mut self, over: Option<Over>) -> Requirement {
-        let word = match over {
+        let suffix = match over {
             Some(Over::Mean) => " (mean)",
             Some(Over::Median) => " (median)",
             _ => return self,
         };
         if self.judges_each_run() && !self.forbids_any() {
-            self.bound.text += word;
+            self.bound.text += suffix;
             self.over = over;
         }
         self
@@ -183,13 +192,15 @@ impl Requirement {
                 sampled.extend(specs.map(|spec| SampledQuery::new(loaded, spec, query)))
             }
             Target::Properties { is_all: true, .. } => {}
-            Target::Properties { asserted, in_doubt, .. } => {
-                in_doubt.extend(specs.zip(asserted).map(|(spec, named)| Doubt::of_properties(spec, named).is_some()));
+            Target::Properties { asserted, in_doubt: has_sampling_caveat, .. } => {
+                has_sampling_caveat.extend(
+                    specs.zip(asserted).map(|(spec, properties)| Doubt::of_properties(spec, properties).is_some()),
+                );
             }
         }
     }
 
-    /// Whether it is a bound on nines, which no run measures.
+    /// Returns whether this is a bound on nines, which no run measures.
     pub(crate) fn is_about_nines(&self) -> bool {
         self.query().is_some_and(|query| matches!(query.metric, Metric::Nines(_)))
     }
@@ -205,7 +216,7 @@ impl Requirement {
         self.known = (0..settings as u32).map(reading).collect();
     }
 
-    /// The percentile of latency that it limits, if it does.
+    /// Returns the latency percentile that the bound limits, if any.
     pub fn percentile(&self) -> Option<&Percentile> {
         match &self.target {
             Target::Metric { percentile, .. } => percentile.as_ref(),
@@ -213,7 +224,7 @@ impl Requirement {
         }
     }
 
-    /// What is measured; `None` for a property.
+    /// Returns the measured quantity, or `None` for a property.
     pub fn query(&self) -> Option<&Query> {
         match &self.target {
             Target::Metric { query, .. } => Some(query),
@@ -221,7 +232,7 @@ impl Requirement {
         }
     }
 
-    /// Whether a value is on the good side.
+    /// Returns whether a value satisfies the bound.
     pub fn allows(&self, value: f64) -> bool {
         let Target::Metric { ref query, kind, limit, .. } = self.target else { return value == 0.0 };
         let slack = query.metric.unit().slack(limit);
@@ -233,8 +244,8 @@ impl Requirement {
         }
     }
 
-    /// Whether a measurement satisfies the bound. For a percentile, `value` is the share of operations beyond the
-    /// limit.
+    /// Returns whether a measurement satisfies the bound. For a percentile, `value` is the fraction of operations over
+    /// the limit.
     pub fn allows_reading(&self, value: f64) -> bool {
         match self.percentile() {
             Some(percentile) => (value <= (1.0 - percentile.q) * (1.0 + 1e-9)) == self.bound.is_upper,
@@ -248,7 +259,7 @@ pub fn subject(query: &Query) -> String {
     query.to_string()
 }
 
-/// The clients, nodes or step that a query is narrowed to, in words.
+/// Formats the clients, nodes or step that a query is narrowed to.
 pub(super) fn scope(query: &Query) -> Option<String> {
     let narrow = crate::check::expectation::Narrow { window: None, ..query.narrow.clone() };
     narrow.to_string().strip_prefix(' ').map(String::from)

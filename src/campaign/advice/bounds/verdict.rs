@@ -1,12 +1,13 @@
-//! The verdict on a bound over some runs of a setting.
+//! Evaluates a bound over the runs of a setting.
 //!
-//! | kind of metric | the bound judges |
+//! | kind of metric | the bound applies to |
 //! |---|---|
-//! | share, rate, mean, percentile | the pooled value, with its interval |
+//! | fraction, rate, mean, percentile | the pooled value, with its interval |
 //! | count, level | the mean per run, with its interval |
 //! | maximum, minimum, one value per run | every run, or the statistic that `over` names |
 //!
-//! The first two are not about each run, since enough seeds would break every bound on something that varies.
+//! The first two are not checked per run, because with enough seeds some run would violate any bound on a varying
+//! quantity.
 
 use super::reading::{Reading, are_guaranteed_zeros};
 use super::requirement::{Requirement, Target};
@@ -24,18 +25,18 @@ use crate::check::expectation::{BoundKind, Over, Query};
 use crate::measure::metrics::{Kind, LevelStat, Unit};
 use crate::measure::{Metric, MetricValue, humanize};
 
-/// The number that a bound judges.
+/// The estimate that is compared with a bound's limit.
 #[derive(Clone, Copy, Default)]
 struct Judged {
     value: Option<f64>,
     interval: Option<(f64, f64)>,
-    /// In the place of a value that depends on times which had not ended: what it is at least.
+    /// A lower bound that replaces `value` if that depends on durations which had not ended.
     least: Option<f64>,
-    /// In the place of a mean latency that failed operations reach: their share.
+    /// The failure rate, which replaces `value` if failed operations invalidate a mean latency.
     failed: Option<f64>,
-    /// The runs that it rests on.
+    /// The number of runs behind the estimate.
     runs: usize,
-    /// Whether it comes from the samples of all runs, so that one run need not have enough.
+    /// Whether the samples of all runs are pooled, so that a single run need not have enough.
     pools_samples: bool,
 }
 
@@ -48,13 +49,14 @@ fn scatter(readings: &[Reading]) -> Option<(f64, f64)> {
 }
 
 impl Requirement {
-    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
-    /// last analysis, since stopping at the first quiet runs would nearly always miss the bad ones.
+    /// Evaluates the bound over some runs. `tail` is the one-sided error probability of the interval. A bound can be
+    /// met only at the last analysis, because stopping after the first uneventful runs would nearly always miss the bad
+    /// ones.
     pub fn analyze(&self, readings: &[Reading], tail: f64, is_last: bool) -> InterimAnalysis {
         self.analyze_with(readings, &[], tail, is_last, true)
     }
 
-    /// As [`Requirement::analyze`], with the weights and samples of the runs in the order of their readings.
+    /// Like [`Requirement::analyze`], with the runs' weights and samples in the order of `readings`.
     pub(in crate::campaign::advice) fn analyze_with(
         &self,
         readings: &[Reading],
@@ -87,7 +89,7 @@ impl Requirement {
                 scatter: None,
             };
         }
-        // A run without events counts as zero by itself, and adds no sample to those of other runs.
+        // A run without events counts as zero on its own, and contributes no samples when pooled with other runs.
         if readings.contains(&Reading::NoEvent)
             && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
         {
@@ -96,44 +98,48 @@ impl Requirement {
         }
 
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
-        let judged = self.judged(readings, parts, tail);
-        let is_by_run = self.judges_each_run();
+        let estimate = self.judged(readings, parts, tail);
+        let is_per_run = self.judges_each_run();
         // Whether the bound allows each end of the interval.
-        let sides = match judged.interval {
-            Some((low, high)) if !is_by_run => Some([low, high].map(|end| self.allows_reading(end))),
+        let allowed_ends = match estimate.interval {
+            Some((low, high)) if !is_per_run => Some([low, high].map(|end| self.allows_reading(end))),
             _ => None,
         };
-        let has_seeds = judged.runs >= SEEDS_MIN;
-        let is_surely_met = has_seeds && (is_by_run || sides == Some([true; 2]));
-        let is_surely_missed = has_seeds && sides == Some([false; 2]);
-        let is_refuted = readings.contains(&Reading::Impossible) || is_by_run && violated_runs > 0;
-        let fails = is_refuted || is_surely_missed;
+        let has_enough_seeds = estimate.runs >= SEEDS_MIN;
+        let is_clearly_met = has_enough_seeds && (is_per_run || allowed_ends == Some([true; 2]));
+        let is_clearly_violated = has_enough_seeds && allowed_ends == Some([false; 2]);
+        let is_refuted = readings.contains(&Reading::Impossible) || is_per_run && violated_runs > 0;
+        let fails = is_refuted || is_clearly_violated;
 
-        let doubt = self.doubt(readings, is_last);
-        let mut gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, fails));
+        let caveat = self.doubt(readings, is_last);
+        let mut undecidable_reason = caveat.map(Doubt::with_advice).or_else(|| self.gap(readings, &estimate, fails));
         let mut lacks_pooled_samples = false;
-        if gap.is_none() && is_last && !fails {
-            gap = self.too_few_samples(readings, is_choice);
-            lacks_pooled_samples = gap.is_some();
+        if undecidable_reason.is_none() && is_last && !fails {
+            undecidable_reason = self.too_few_samples(readings, is_choice);
+            lacks_pooled_samples = undecidable_reason.is_some();
         }
-        let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
+        let is_within = estimate.value.is_none_or(|value| self.allows_reading(value));
         let fit = if fails {
             Fit::Fails
-        } else if is_surely_met && is_within && gap.is_none() && is_last {
+        } else if is_clearly_met && is_within && undecidable_reason.is_none() && is_last {
             Fit::Meets
         } else {
             Fit::Undecided
         };
-        if fails && doubt.is_some() {
-            gap = None;
+        if fails && caveat.is_some() {
+            undecidable_reason = None;
         }
-        let note = if fit == Fit::Meets { missed_problem_note(judged.runs) } else { gap.clone().unwrap_or_default() };
-        let (low, high) = if self.forbids_any() { (None, None) } else { judged.interval.unzip() };
+        let note = if fit == Fit::Meets {
+            missed_problem_note(estimate.runs)
+        } else {
+            undecidable_reason.clone().unwrap_or_default()
+        };
+        let (low, high) = if self.forbids_any() { (None, None) } else { estimate.interval.unzip() };
         InterimAnalysis {
-            verdict: BoundFit { fit, value: judged.value, low, high, violated_runs, note, failed: judged.failed },
-            is_stuck: gap.is_some(),
+            verdict: BoundFit { fit, value: estimate.value, low, high, violated_runs, note, failed: estimate.failed },
+            is_stuck: undecidable_reason.is_some(),
             lacks_pooled_samples,
-            is_open: sides.is_some_and(|[low, high]| low != high),
+            is_open: allowed_ends.is_some_and(|[low, high]| low != high),
             part: None,
             scatter: scatter(readings),
         }
@@ -141,23 +147,23 @@ impl Requirement {
 
     fn is_violated_by(&self, reading: Reading) -> bool {
         let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
-        let is_short = reading.events().is_some_and(|events| events.operations < needed);
+        let has_too_few_samples = reading.events().is_some_and(|events| events.operations < needed);
         let may_still_meet = matches!(reading, Reading::AtLeast(_)) && !self.bound.is_upper;
-        !is_short && !may_still_meet && self.value(reading).is_some_and(|value| !self.allows_reading(value))
+        !has_too_few_samples && !may_still_meet && self.value(reading).is_some_and(|value| !self.allows_reading(value))
     }
 
     /// Nines are computed, not sampled, so more seeds change nothing.
     fn analyze_nines(&self, margin: f64, reading: Reading) -> InterimAnalysis {
         let value = self.value(reading);
-        let most = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
-        let (fit, note) = match [value, most].map(|end| end.map(|end| self.allows(end))) {
+        let worst_case = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
+        let (fit, note) = match [value, worst_case].map(|end| end.map(|end| self.allows(end))) {
             [Some(true), Some(true)] => (Fit::Meets, ""),
             [Some(false), Some(false)] => (Fit::Fails, ""),
             [None, _] => (Fit::Undecided, "the nines are inconclusive"),
             _ => (Fit::Undecided, TOO_CLOSE),
         };
         let verdict =
-            BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
+            BoundFit { fit, value, low: value, high: worst_case, violated_runs: 0, note: note.into(), failed: None };
         InterimAnalysis {
             verdict,
             is_stuck: fit == Fit::Undecided,
@@ -168,8 +174,8 @@ impl Requirement {
         }
     }
 
-    /// Converts the verdict on a percentile from a share of operations to milliseconds. The interval is adjusted to
-    /// contain the limit exactly when the verdict is open, so that interval and verdict agree.
+    /// Converts the verdict on a percentile from a fraction of operations to milliseconds. The interval is adjusted to
+    /// contain the limit exactly when the fraction's interval does, so that interval and verdict agree.
     pub(in crate::campaign::advice) fn convert_to_latency(
         &self,
         analysis: &mut InterimAnalysis,
@@ -187,7 +193,7 @@ impl Requirement {
                 (low.max(limit), high)
             })
         });
-        // A sampled run has no latencies, so the measured share is the share of failed operations.
+        // A sampled run has no latencies, so the measured fraction is the failure rate.
         let failed_in_sample = if latency.is_none() { analysis.verdict.value } else { None };
         let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
         let value = latency.map(|latency| latency.value);
@@ -201,7 +207,7 @@ impl Requirement {
             .or(failed_in_sample);
     }
 
-    /// Whether one event breaks the bound, so that no interval can lie on its good side.
+    /// Returns whether a single event violates the bound, so that no interval can lie within the limit.
     pub fn forbids_any(&self) -> bool {
         match &self.target {
             Target::Properties { .. } => true,
@@ -215,7 +221,7 @@ impl Requirement {
         }
     }
 
-    /// Whether one run beyond the limit breaks the bound.
+    /// Returns whether a single run beyond the limit violates the bound.
     pub(in crate::campaign::advice) fn judges_each_run(&self) -> bool {
         self.forbids_any()
             || self.over.is_none()
@@ -251,21 +257,21 @@ impl Requirement {
     fn judged(&self, readings: &[Reading], parts: &[Option<&RunPart>], tail: f64) -> Judged {
         let values: Vec<_> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
         let events: Vec<_> = readings.iter().filter_map(|reading| reading.events()).collect();
-        let plain = |Estimate { value, interval }| Judged {
+        let from_estimate = |Estimate { value, interval }| Judged {
             value: Some(value),
             interval,
             runs: values.len(),
             ..Judged::default()
         };
         let is_unfinished = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
-        let of_runs = |estimate: Estimate| {
+        let across_runs = |estimate: Estimate| {
             if is_unfinished {
                 Judged::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len())
             } else {
-                plain(estimate)
+                from_estimate(estimate)
             }
         };
-        let judged = match (self.query(), self.over) {
+        let bound_estimate = match (self.query(), self.over) {
             (Some(query), None) if events.is_empty() || events.len() < values.len() => {
                 let mut runs = Vec::new();
                 for (index, reading) in readings.iter().enumerate() {
@@ -275,47 +281,55 @@ impl Requirement {
                 self.of_cell(&reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }), &runs, tail)
             }
             _ if values.is_empty() => Judged::default(),
-            (_, Some(Over::Median)) => of_runs(median(&values, tail)),
-            (None, _) | (_, Some(_)) => of_runs(mean(&values, tail)),
-            (Some(_), None) => plain(self.of_events(readings, &events, tail)),
+            (_, Some(Over::Median)) => across_runs(median(&values, tail)),
+            (None, _) | (_, Some(_)) => across_runs(mean(&values, tail)),
+            (Some(_), None) => from_estimate(self.of_events(readings, &events, tail)),
         };
-        let most =
+        let max_value =
             if self.query().is_some_and(|query| query.metric.unit() == Unit::Fraction) { 1.0 } else { f64::INFINITY };
-        Judged { interval: judged.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..judged }
+        Judged {
+            interval: bound_estimate.interval.map(|(low, high)| (low.max(0.0), high.min(max_value))),
+            ..bound_estimate
+        }
     }
 
     fn of_cell(&self, cell: &Cell, runs: &[RunPart], tail: f64) -> Judged {
         let values: Vec<_> = runs.iter().filter_map(|run| run.value.or_infinite()).collect();
         let pools_samples = !self.judges_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
         let count = if pools_samples { runs.iter().filter(|run| run.has_data()).count() } else { values.len() };
-        let beyond_all = Some((f64::INFINITY, f64::INFINITY));
-        let judged = match (cell.value, cell.least) {
+        let infinite_interval = Some((f64::INFINITY, f64::INFINITY));
+        let estimate = match (cell.value, cell.least) {
             (Ok(value), _) => {
-                // Where pooling gives no interval, the spread of the runs does.
+                // If pooling gives no interval, derive one from the spread of the runs.
                 let spread = || {
-                    let Estimate { value: middle, interval } = mean(Some(&values).filter(|all| !all.is_empty())?, tail);
-                    let half = if middle.is_finite() { interval?.1 - middle } else { middle };
-                    Some((value - half, value + half))
+                    let Estimate { value: center, interval } =
+                        mean(Some(&values).filter(|list| !list.is_empty())?, tail);
+                    let half_width = if center.is_finite() { interval?.1 - center } else { center };
+                    Some((value - half_width, value + half_width))
                 };
                 let interval = if cell.statistic != Statistic::Median { cell.interval } else { None };
                 let pools_samples = pools_samples && interval.is_some();
                 Judged { value: Some(value), interval: interval.or_else(spread), pools_samples, ..Judged::default() }
             }
-            (Err(Gap::Never), Some(least)) => Judged { pools_samples, ..Judged::at_least(least, least, count) },
-            (Err(Gap::Never), None) => Judged { value: Some(f64::INFINITY), interval: beyond_all, ..Judged::default() },
-            (Err(Gap::Failures), _) => Judged { failed: Some(cell.failed), interval: beyond_all, ..Judged::default() },
+            (Err(Gap::Never), Some(minimum)) => Judged { pools_samples, ..Judged::at_least(minimum, minimum, count) },
+            (Err(Gap::Never), None) => {
+                Judged { value: Some(f64::INFINITY), interval: infinite_interval, ..Judged::default() }
+            }
+            (Err(Gap::Failures), _) => {
+                Judged { failed: Some(cell.failed), interval: infinite_interval, ..Judged::default() }
+            }
             (Err(Gap::Off | Gap::NoEvent | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
         };
         let range = || Some((values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?));
-        Judged { runs: count, interval: if self.judges_each_run() { range() } else { judged.interval }, ..judged }
+        Judged { runs: count, interval: if self.judges_each_run() { range() } else { estimate.interval }, ..estimate }
     }
 
-    /// The pooled share of the operations that failed, were stale or were too slow.
+    /// Estimates the pooled fraction of operations that failed, were stale or were too slow.
     fn of_events(&self, readings: &[Reading], events: &[Events], tail: f64) -> Estimate {
         let Estimate { value, interval } = pooled(events, tail);
         let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
-        let most = if self.bound.is_upper { slow_share_upper_limit(value, events, &near, tail) } else { None };
-        let interval = interval.map(|(low, high)| (low, most.unwrap_or(high)));
+        let upper_limit = if self.bound.is_upper { slow_share_upper_limit(value, events, &near, tail) } else { None };
+        let interval = interval.map(|(low, high)| (low, upper_limit.unwrap_or(high)));
         if self.counts_failures() {
             Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) }
         } else {
@@ -323,49 +337,52 @@ impl Requirement {
         }
     }
 
-    /// For sampled runs: the reason why they cannot show that the bound is met, if any.
+    /// Returns why sampled runs cannot show that the bound is met, if they cannot.
     fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
         let bases: Vec<_> = readings.iter().filter_map(|reading| reading.basis()).collect();
-        let doubt = match &self.target {
+        let caveat = match &self.target {
             Target::Metric { query, kind, limit, .. } => Doubt::about_bound(&query.metric, (*kind, *limit), &bases),
             Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),
         };
-        // More seeds may still bring enough operations without a failure.
-        doubt.filter(|doubt| *doubt != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
+        // More seeds may still yield enough operations without a failure.
+        caveat.filter(|caveat| *caveat != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
     }
 
-    /// Why these runs cannot show that the bound holds, however many follow.
-    fn gap(&self, readings: &[Reading], judged: &Judged, fails: bool) -> Option<String> {
+    /// Returns why these runs cannot show that the bound holds, however many more follow.
+    fn gap(&self, readings: &[Reading], estimate: &Judged, fails: bool) -> Option<String> {
         let needed = self.query().map_or(1, |query| query.metric.samples_needed());
-        let is_undecided = |least: f64| !fails && (self.bound.is_upper || !self.allows(least));
-        let gap = readings.iter().find_map(|reading| match *reading {
+        let is_undecided = |minimum: f64| !fails && (self.bound.is_upper || !self.allows(minimum));
+        let reason = readings.iter().find_map(|reading| match *reading {
             Reading::Impossible => Some("cannot hold with this configuration".into()),
-            Reading::TooFewSamples if !judged.pools_samples => {
+            Reading::TooFewSamples if !estimate.pools_samples => {
                 Some(format!("too few samples: a run needs {}", humanize::with_commas(needed)))
             }
-            Reading::AtLeast(least) if self.judges_each_run() && is_undecided(least) => Some(self.unfinished_note()),
+            Reading::AtLeast(minimum) if self.judges_each_run() && is_undecided(minimum) => {
+                Some(self.unfinished_note())
+            }
             Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
             Reading::Unknown => Some("some runs have no value for it".into()),
             _ => None,
         });
-        if gap.is_some() {
-            return gap;
+        if reason.is_some() {
+            return reason;
         }
 
-        if let Some(least) = judged.least {
-            // If the least value is above an upper limit, more seeds may still show that the bound fails.
-            let may_fail_later = self.bound.is_upper && !self.allows(least);
-            if is_undecided(least) && !may_fail_later {
+        if let Some(minimum) = estimate.least {
+            // If the lower bound exceeds an upper limit, more seeds may still show that the bound fails.
+            let may_fail_later = self.bound.is_upper && !self.allows(minimum);
+            if is_undecided(minimum) && !may_fail_later {
                 return Some(self.unfinished_note());
             }
         }
-        (judged.runs == 0).then(|| "no data".into())
+        (estimate.runs == 0).then(|| "no data".into())
     }
 
-    /// A percentile that tables withhold meets no bound.
+    /// Returns a note if a percentile has too few samples. Tables withhold such a percentile, so it meets no bound.
     fn too_few_samples(&self, readings: &[Reading], is_choice: bool) -> Option<String> {
         let needed = self.percentile()?.metric.samples_needed();
-        let operations: u64 = readings.iter().filter_map(|reading| reading.near()).map(|all| all.operations).sum();
+        let operations: u64 =
+            readings.iter().filter_map(|reading| reading.near()).map(|events| events.operations).sum();
         if !(1..needed).contains(&operations) {
             return None;
         }
@@ -398,26 +415,26 @@ fn describes_one_run(metric: &Metric) -> bool {
 }
 
 impl Judged {
-    /// `low` is the lower end of the interval of `least`.
-    fn at_least(least: f64, low: f64, runs: usize) -> Judged {
-        Judged { least: Some(least), interval: Some((low, f64::INFINITY)), runs, ..Judged::default() }
+    /// Creates an estimate with only a lower bound. `low` is the lower end of that bound's interval.
+    fn at_least(lower_bound: f64, low: f64, runs: usize) -> Judged {
+        Judged { least: Some(lower_bound), interval: Some((low, f64::INFINITY)), runs, ..Judged::default() }
     }
 }
 
 /// The verdict on one bound from the runs so far.
 #[derive(Clone, PartialEq, Debug)]
 pub struct InterimAnalysis {
-    /// What is stored of it.
+    /// The verdict as stored in results.
     pub verdict: BoundFit,
     /// Whether more seeds cannot make the bound hold.
     pub is_stuck: bool,
     /// Whether the interval has values on both sides of the limit.
     pub is_open: bool,
-    /// Whether it is stuck only because all runs together have too few samples, which further seeds would add.
+    /// Whether it is undecidable only because the pooled runs have too few samples, which more seeds would add.
     pub(in crate::campaign::advice) lacks_pooled_samples: bool,
-    /// The index in `Requirement::parts` of the region or client group that was judged; `None` for all clients.
+    /// The index in `Requirement::subsets` of the evaluated region or client group; `None` for all clients.
     pub(in crate::campaign::advice) part: Option<usize>,
-    /// For a percentile: its minimum and maximum over the single runs, in milliseconds.
+    /// For a percentile, its minimum and maximum over the individual runs, in milliseconds.
     pub(in crate::campaign::advice) scatter: Option<(f64, f64)>,
 }
 
@@ -451,15 +468,15 @@ mod tests {
         let slower = required("get.latency.p99", BoundKind::Above, 20.0);
         assert_eq!([fit(&slower, &good), fit(&slower, &bad)], [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]);
         assert_eq!(fit(&bound, &good[..4]), [Fit::Undecided; 2]);
-        // One ruined run of 40 makes it 2.5 % of all operations, where any average of percentiles would pass.
+        // One very bad run in 40 makes 2.5 % of all operations slow, yet any average of percentiles would pass.
         let analysis = bound.analyze(&[runs(&[0; 39]), runs(&[10_000])].concat(), TAIL, true);
         assert_eq!(
             (analysis.verdict.fit, analysis.verdict.value, analysis.verdict.violated_runs),
             (Fit::Undecided, Some(0.025), 1)
         );
-        for gap in [Reading::NotStored, Reading::Unknown] {
-            let analysis = bound.analyze(&[&good[..], &[gap]].concat(), TAIL, true);
-            assert!(analysis.is_stuck && analysis.verdict.fit == Fit::Undecided, "{gap:?}");
+        for missing in [Reading::NotStored, Reading::Unknown] {
+            let analysis = bound.analyze(&[&good[..], &[missing]].concat(), TAIL, true);
+            assert!(analysis.is_stuck && analysis.verdict.fit == Fit::Undecided, "{missing:?}");
         }
         assert_eq!(fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
     }
@@ -478,18 +495,18 @@ mod tests {
 
     #[test]
     fn a_maximum_or_a_time_of_a_run_is_judged_in_every_run_unless_over_names_a_statistic() {
-        let with = |last: Reading| [&[Reading::Value(1.0); 39][..], &[last]].concat();
+        let ending_with = |last: Reading| [&[Reading::Value(1.0); 39][..], &[last]].concat();
         for name in ["vulnerability.max", "convergence.time", "hints.held_max"] {
             let bound = required(name, BoundKind::Below, 5.0);
-            assert_eq!(fit(&bound, &with(Reading::Value(4.0))), [Fit::Undecided, Fit::Meets]);
-            assert_eq!(fit(&bound, &with(Reading::AtLeast(4.0))), [Fit::Undecided; 2]);
+            assert_eq!(fit(&bound, &ending_with(Reading::Value(4.0))), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(fit(&bound, &ending_with(Reading::AtLeast(4.0))), [Fit::Undecided; 2]);
             for beyond in [Reading::Value(6.0), Reading::AtLeast(6.0), Reading::Value(f64::INFINITY)] {
-                assert_eq!(fit(&bound, &with(beyond)), [Fit::Fails; 2]);
+                assert_eq!(fit(&bound, &ending_with(beyond)), [Fit::Fails; 2]);
             }
-            let [of_mean, of_median] = [Over::Mean, Over::Median].map(|over| bound.clone().over(Some(over)));
-            assert_eq!(fit(&of_mean, &with(Reading::Value(6.0)))[1], Fit::Meets);
-            assert_eq!(fit(&of_mean, &with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
-            assert_eq!(fit(&of_median, &with(Reading::Value(f64::INFINITY)))[1], Fit::Meets);
+            let [mean_bound, median_bound] = [Over::Mean, Over::Median].map(|over| bound.clone().over(Some(over)));
+            assert_eq!(fit(&mean_bound, &ending_with(Reading::Value(6.0)))[1], Fit::Meets);
+            assert_eq!(fit(&mean_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
+            assert_eq!(fit(&median_bound, &ending_with(Reading::Value(f64::INFINITY)))[1], Fit::Meets);
         }
     }
 

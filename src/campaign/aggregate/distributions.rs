@@ -1,4 +1,4 @@
-//! The distributions of latency and freshness, which are summed over the runs of a setting.
+//! Latency and freshness distributions, summed over the runs of a setting.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ use crate::measure::tail::TailSums;
 pub struct Distributions {
     /// Latency from the intended start by kind of operation ([`OpClass::index`]) and outcome (0 `ok`, 1 failed).
     pub latency: BTreeMap<(usize, usize), SparseHistogram>,
-    /// How reads become fresh.
+    /// The freshness of reads by time since the write.
     pub freshness: Freshness,
-    /// The operations that never ended, by kind.
+    /// The number of unfinished operations, by kind.
     pub unfinished: [u64; MetricOp::ALL.len()],
-    /// The multi-gets that never ended.
+    /// The number of unfinished multi-gets.
     pub unfinished_multi_gets: u64,
     /// Latencies of subsets of the operations, such as a window or a client group, or measured from the time of
     /// sending. Stored for bounded percentiles, for the windows before, during and after faults, and for each group and
@@ -30,8 +30,8 @@ pub struct Distributions {
 impl Distributions {
     /// Adds the distributions of the run with this seed.
     pub fn add(&mut self, other: &Distributions, seed: u64) {
-        for (key, cells) in &other.latency {
-            self.latency.entry(*key).or_default().add(cells);
+        for (key, histogram) in &other.latency {
+            self.latency.entry(*key).or_default().add(histogram);
         }
         for (population, pool) in &other.pools {
             let merged = self.pools.entry(population.clone()).or_default();
@@ -46,23 +46,23 @@ impl Distributions {
         self.freshness.add_run(&other.freshness, seed);
     }
 
-    /// The populations whose latencies may be there.
+    /// Returns the populations whose latencies may be stored.
     pub(crate) fn populations(&self) -> impl Iterator<Item = Population> {
         OpClass::ALL.iter().map(|op| Population::for_all_clients(*op, None)).chain(self.pools.keys().cloned())
     }
 
-    /// The operations that a percentile is about; `None` if there are none, or if they were not stored.
+    /// Returns the latencies that a percentile covers, or `None` if there are none or they were not stored.
     pub(crate) fn times(&self, percentile: &Percentile) -> Option<RankedLatencies<'_>> {
         static NONE: SparseHistogram = SparseHistogram { cells: Vec::new(), count: 0, min: 0, max: 0 };
         let population = &percentile.population;
         let kind = percentile.population.class().index();
         let unfinished = if population.is_multi_get { self.unfinished_multi_gets } else { self.unfinished[kind] };
-        let of = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
-        let times = if population.is_whole() {
-            RankedLatencies { ok: of(0), failed: of(1).count + unfinished }
+        let histogram = |outcome: usize| self.latency.get(&(kind, outcome)).unwrap_or(&NONE);
+        let latencies = if population.is_whole() {
+            RankedLatencies { ok: histogram(0), failed: histogram(1).count + unfinished }
         } else {
             self.pools.get(population).map(|pool| RankedLatencies { ok: &pool.ok, failed: pool.failed })?
         };
-        Some(percentile.among(times)).filter(|times| times.total_count() > 0)
+        Some(percentile.among(latencies)).filter(|latencies| latencies.total_count() > 0)
     }
 }

@@ -1,4 +1,4 @@
-//! What each group of clients got in a run. Totals would hide a small group for which nothing works.
+//! Counts each client group's outcomes in a run, because totals would hide a small group whose operations all fail.
 
 use crate::campaign::runs::names::scope;
 use crate::check::expectation::Narrow;
@@ -8,7 +8,7 @@ use crate::measure::Measured;
 use crate::measure::metrics::MetricOp;
 
 record! {
-    /// The simulated operations of one group of clients: during the faults of a drill, and otherwise in the whole run.
+    /// The simulated operations of one client group: during the faults of a drill, and otherwise in the whole run.
     #[derive(Clone, PartialEq, Eq, Debug)]
     #[non_exhaustive]
     pub struct GroupCounts {
@@ -16,13 +16,13 @@ record! {
         pub(crate) window: Option<String> [Sparse],
         pub(crate) operations: u64,
         pub(crate) failed: u64,
-        /// The reads that were answered.
+        /// The number of reads that got a response.
         pub(crate) reads: u64,
         pub(crate) stale: u64,
     }
 }
 
-/// The counts of each group; none if the only group's counts are those of the run.
+/// Returns the counts of each group. Empty if there is only one, since its counts equal the run's.
 pub(super) fn counts(config: &RunConfig, measured: &Measured) -> Vec<GroupCounts> {
     let is_drill = config.after_recovery.is_some() && config.has_faults();
     let window = is_drill.then(|| "during".to_string());

@@ -1,9 +1,9 @@
-//! A sweep: every setting of a scenario with every seed, aggregated while runs finish.
+//! Aggregates the runs of a sweep (every setting with every seed) as they finish.
 //!
-//! Of a run only its name and its verdicts stay in memory. Its numbers are a [`Row`], which may lie elsewhere ([`Rows`])
-//! and is read again when all runs are over; distributions are added up by setting. Sums of counts do not depend on the
-//! order, so neither does any file: whether runs were simulated in one go, went on after an interruption, or come from
-//! shards.
+//! Only a run's identity and verdicts stay in memory. Its metrics form a [`Row`], which may be stored externally
+//! ([`Rows`]) and is read back after the last run. Distributions are summed per setting. Sums of counts are independent
+//! of order, so the output files are identical whether the runs were simulated in one pass, resumed after an
+//! interruption, or merged from shards.
 
 mod distributions;
 pub(crate) mod groups;
@@ -31,18 +31,18 @@ use dynamo_sim_data::run_columns::{RunColumns, add_metrics, metric_values};
 pub(crate) use record::Record;
 pub use record::{Row, headline, window_vocabulary};
 
-/// Storage outside memory from which the rows of runs can be read back.
+/// External storage from which the rows of runs can be read back.
 pub trait Rows: fmt::Debug + Send + Sync {
     /// Reads the row at position `at`.
     ///
     /// # Errors
-    /// The row cannot be read.
+    /// Fails if the row cannot be read.
     fn row(&self, at: u64) -> Result<Row, String>;
 
-    /// The row with its parts, further numbers and series, which [`Rows::row`] may leave out.
+    /// Reads the row including its subsets, extra metrics and series, which [`Rows::row`] may omit.
     ///
     /// # Errors
-    /// Why it cannot be read.
+    /// Fails if the row cannot be read.
     fn whole_row(&self, at: u64) -> io::Result<Row> {
         self.row(at).map_err(io::Error::other)
     }
@@ -50,7 +50,7 @@ pub trait Rows: fmt::Debug + Send + Sync {
     /// Reads the values at position `at` that belong to metrics which this build does not know.
     ///
     /// # Errors
-    /// The values cannot be read.
+    /// Fails if the values cannot be read.
     fn unknown(&self, _at: u64) -> io::Result<UnknownValues> {
         Ok(Vec::new())
     }
@@ -58,7 +58,7 @@ pub trait Rows: fmt::Debug + Send + Sync {
     /// Reads the latencies of the run at position `at`.
     ///
     /// # Errors
-    /// The latencies cannot be read.
+    /// Fails if the latencies cannot be read.
     fn latencies(&self, _at: u64) -> io::Result<Distributions> {
         Ok(Distributions::default())
     }
@@ -66,7 +66,7 @@ pub trait Rows: fmt::Debug + Send + Sync {
     /// Reads the journal entry of the run at position `at`, verbatim.
     ///
     /// # Errors
-    /// The entry cannot be read.
+    /// Fails if the entry cannot be read.
     fn text(&self, _at: u64) -> io::Result<String> {
         Err(io::Error::other("only the numbers of the run are stored"))
     }
@@ -81,11 +81,11 @@ pub enum Place {
     There(Arc<dyn Rows>, u64),
 }
 
-/// How many numbers may be in memory while columns are assembled: 32 MB, but at least 32 columns. Each batch of columns
-/// reads all rows again.
+/// The maximum number of values held while assembling columns (32 MB). A batch always has at least 32 columns, and each
+/// batch rereads all rows.
 const MAX_NUMBERS_IN_MEMORY: usize = 1 << 22;
 
-/// A window of a setting.
+/// Statistics of one window across the runs of a setting.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Window {
     /// The first seed in which the window opened, and the window's index in that run.
@@ -101,7 +101,7 @@ pub struct Aggregate {
     settings: BTreeMap<u32, Distributions>,
     /// The latencies of the runs whose rows are in memory.
     latencies: BTreeMap<(u32, u64), Arc<Distributions>>,
-    /// The metrics that any run has; `headline` has those of windows. Both are in the order of the metric vocabulary.
+    /// The metrics that any run has; `window_columns` has those of windows. Both are in metric vocabulary order.
     columns: Vec<Metric>,
     headline: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
@@ -116,25 +116,26 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
-    /// Adds a run that is in no journal, for released functions and single runs. Returns whether it was new; one that is there already changes nothing.
+    /// Adds a run that is not in a journal, for released functions and single runs. Returns whether the run was new; a
+    /// duplicate changes nothing.
     pub(crate) fn insert(&mut self, record: Record) -> bool {
-        let Record { kept, row, distributions } = record;
+        let Record { kept: summary, row, distributions } = record;
         let row = Arc::new(row);
-        let run = (kept.setting, kept.seed);
-        let is_new = self.take(kept, &row, &distributions, Place::Here(Arc::clone(&row)));
+        let run = (summary.setting, summary.seed);
+        let is_new = self.take(summary, &row, &distributions, Place::Here(Arc::clone(&row)));
         self.latencies.entry(run).or_insert(Arc::new(distributions));
         is_new
     }
 
     /// Adds a run whose row of metrics stays in `rows` at position `at`, to be read again on demand. Returns whether
     /// the run was new.
-    pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, at: u64) -> bool {
-        self.take(record.kept, &record.row, &record.distributions, Place::There(rows, at))
+    pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, position: u64) -> bool {
+        self.take(record.kept, &record.row, &record.distributions, Place::There(rows, position))
     }
 
-    fn take(&mut self, kept: RunSummary, row: &Row, distributions: &Distributions, location: Place) -> bool {
-        let setting = kept.setting;
-        let seed = kept.seed;
+    fn take(&mut self, summary: RunSummary, row: &Row, distributions: &Distributions, location: Place) -> bool {
+        let setting = summary.setting;
+        let seed = summary.seed;
         if self.has(setting, seed) {
             return false;
         }
@@ -144,101 +145,99 @@ impl Aggregate {
         self.has_groups |= !row.groups.is_empty();
         self.has_notices |= row.course.is_some();
         add_metrics(&mut self.columns, &row.columns);
-        for (at, (name, values)) in row.windows.iter().enumerate() {
+        for (index, (name, values)) in row.windows.iter().enumerate() {
             add_metrics(&mut self.headline, values);
-            let first = (seed, at);
+            let first = (seed, index);
             let window = self.windows.entry((setting, name.clone())).or_insert(Window { first, seeds: 0 });
             window.first = window.first.min(first);
             window.seeds += 1;
         }
-        self.runs.insert((setting, seed), (Arc::new(kept), location));
+        self.runs.insert((setting, seed), (Arc::new(summary), location));
         true
     }
 
-    /// Whether the run with this setting number and seed has been added.
+    /// Returns whether the run with this setting number and seed has been added.
     pub fn has(&self, setting: u32, seed: u64) -> bool {
         self.runs.contains_key(&(setting, seed))
     }
 
-    /// How many runs.
+    /// Returns the number of runs.
     pub fn count(&self) -> usize {
         self.runs.len()
     }
 
-    /// The runs in the order of settings, then of seeds.
+    /// Returns the runs, ordered by setting and then by seed.
     pub(crate) fn summaries(&self) -> impl Iterator<Item = &RunSummary> {
-        self.runs.values().map(|(kept, _)| &**kept)
+        self.runs.values().map(|(summary, _)| &**summary)
     }
 
-    /// The runs of one setting, in the order of their seeds.
+    /// Returns the runs of one setting, ordered by seed.
     pub(crate) fn runs_of(&self, setting: u32) -> impl Iterator<Item = &RunSummary> {
-        self.runs.range((setting, 0)..=(setting, u64::MAX)).map(|(_, (kept, _))| &**kept)
+        self.runs.range((setting, 0)..=(setting, u64::MAX)).map(|(_, (summary, _))| &**summary)
     }
 
-    /// The row of one of its runs.
     pub(crate) fn row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(row) => Ok(Cow::Borrowed(row)),
-            Place::There(rows, at) => rows.row(*at).map(Cow::Owned).map_err(io::Error::other),
+            Place::There(rows, position) => rows.row(*position).map(Cow::Owned).map_err(io::Error::other),
         }
     }
 
-    /// The row with its parts, further numbers and series.
+    /// Returns a run's row including its subsets, extra metrics and series.
     pub(crate) fn whole_row(&self, run: &RunSummary) -> io::Result<Cow<'_, Row>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(row) => Ok(Cow::Borrowed(row)),
-            Place::There(rows, at) => rows.whole_row(*at).map(Cow::Owned),
+            Place::There(rows, position) => rows.whole_row(*position).map(Cow::Owned),
         }
     }
 
-    /// The latencies of one of its runs.
     pub(crate) fn latencies(&self, run: &RunSummary) -> io::Result<Cow<'_, Distributions>> {
         match &self.runs[&(run.setting, run.seed)].1 {
             Place::Here(_) => Ok(Cow::Borrowed(&self.latencies[&(run.setting, run.seed)])),
-            Place::There(rows, at) => rows.latencies(*at).map(Cow::Owned),
+            Place::There(rows, position) => rows.latencies(*position).map(Cow::Owned),
         }
     }
 
-    /// The distributions summed over the runs of a setting.
+    /// Returns the distributions summed over the runs of a setting.
     pub fn distributions(&self, setting: u32) -> Option<&Distributions> {
         self.settings.get(&setting)
     }
 
-    /// Seeds that any setting was simulated with.
+    /// Returns the seeds used by any setting.
     pub fn seeds(&self) -> BTreeSet<u64> {
         self.runs.keys().map(|(_, seed)| *seed).collect()
     }
 
-    /// The metrics that any run has, in the order of the vocabulary.
+    /// Returns the metrics that any run has, in vocabulary order.
     pub fn metrics(&self) -> Vec<Metric> {
         self.columns.clone()
     }
 
-    /// The headline metrics that any window of a run has, in the order of the vocabulary.
+    /// Returns the headline metrics that any window of a run has, in vocabulary order.
     pub fn window_metrics(&self) -> Vec<Metric> {
         self.headline.iter().filter(|metric| metric.is_headline()).cloned().collect()
     }
 
-    /// Notes columns that stored runs have and this build has no metric for.
+    /// Records the names of stored columns for which this build has no metric.
     pub(crate) fn note_unknown_columns(&mut self, names: impl IntoIterator<Item = String>) {
         self.unknown.extend(names);
     }
 
-    /// The sorted names of the stored columns that this build has no metric for.
+    /// Returns the sorted names of the stored columns for which this build has no metric.
     pub(crate) fn unknown_columns(&self) -> impl Iterator<Item = &str> {
         self.unknown.iter().map(String::as_str)
     }
 
-    /// A run's values in the unknown columns.
+    /// Returns a run's values in the unknown columns.
     ///
     /// # Errors
-    /// The run's row cannot be read.
+    /// Fails if the run's row cannot be read.
     pub(crate) fn unknown_numbers(&self, run: &RunSummary) -> io::Result<Vec<Option<f64>>> {
         let values = match self.runs.get(&(run.setting, run.seed)) {
-            Some((_, Place::There(rows, at))) if !self.unknown.is_empty() => rows.unknown(*at)?,
+            Some((_, Place::There(rows, position))) if !self.unknown.is_empty() => rows.unknown(*position)?,
             _ => Vec::new(),
         };
-        let number = |name: &String| values.iter().find(|(known, _)| known == name)?.1.number();
+        let number = |name: &String| values.iter().find(|(stored, _)| stored == name)?.1.number();
         Ok(self.unknown.iter().map(number).collect())
     }
 
@@ -247,135 +246,140 @@ impl Aggregate {
         self.settings.entry(setting).or_default();
     }
 
-    /// The windows of a setting, in the order in which runs have them.
+    /// Returns the windows of a setting, in the order in which they appear in its runs.
     pub fn windows(&self, setting: u32) -> Vec<(&str, Window)> {
-        let all = self.windows.range((setting, String::new())..(setting + 1, String::new()));
-        let mut windows: Vec<(&str, Window)> = all.map(|((_, name), window)| (name.as_str(), *window)).collect();
+        let entries = self.windows.range((setting, String::new())..(setting + 1, String::new()));
+        let mut windows: Vec<(&str, Window)> = entries.map(|((_, name), window)| (name.as_str(), *window)).collect();
         sort::by_key(&mut windows, |(_, window)| window.first);
         windows
     }
 
-    /// Visits each run, in the order of settings, then of seeds.
+    /// Calls `visit` for each run, ordered by setting and then by seed.
     ///
     /// # Errors
-    /// A row cannot be read.
+    /// Fails if a row cannot be read.
     pub(crate) fn visit(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
-        for (kept, location) in self.runs.values() {
+        for (summary, location) in self.runs.values() {
             match location {
-                Place::Here(row) => visit(kept, row),
-                Place::There(rows, at) => visit(kept, &rows.row(*at).map_err(io::Error::other)?),
+                Place::Here(row) => visit(summary, row),
+                Place::There(rows, position) => visit(summary, &rows.row(*position).map_err(io::Error::other)?),
             }
         }
         Ok(())
     }
 
-    /// Each run as its journal has it, in the order of settings, then of seeds. A run in memory is an error.
+    /// Returns each run's journal entry, ordered by setting and then by seed. A run held in memory yields an error.
     pub(crate) fn texts(&self) -> impl Iterator<Item = io::Result<String>> {
         self.runs.values().map(|(_, location)| match location {
             Place::Here(_) => Err(io::Error::other("the run is in no journal")),
-            Place::There(rows, at) => rows.text(*at),
+            Place::There(rows, position) => rows.text(*position),
         })
     }
 
-    /// Assembles one column for each key in `of`. `pick` extracts a key's value from a row, and `take` receives the
-    /// columns in order. Rows are read several times if the columns do not fit into memory together.
+    /// Assembles one column per key. `extract` reads a key's value from a row, and `consume` receives the columns in
+    /// order. Rows are read several times if the columns do not fit into memory together.
     ///
     /// # Errors
-    /// A row cannot be read.
+    /// Fails if a row cannot be read.
     pub fn columns<K>(
         &self,
-        of: &[K],
-        pick: impl Fn(&Row, &K) -> Option<f64>,
-        take: impl FnMut(&K, Numbers),
+        keys: &[K],
+        extract: impl Fn(&Row, &K) -> Option<f64>,
+        consume: impl FnMut(&K, Numbers),
     ) -> Result<(), String> {
-        self.gather(of, &|row, some| some.iter().map(|key| pick(row, key)).collect(), take)
+        self.gather(keys, &|row, batch| batch.iter().map(|key| extract(row, key)).collect(), consume)
             .map_err(|error| error.to_string())
     }
 
-    /// Passes the column of each whole-run metric in `of` to `take`, in the order of the metric vocabulary.
+    /// Passes the column of each of these whole-run metrics to `consume`, in vocabulary order.
     ///
     /// # Errors
-    /// A row cannot be read.
-    pub fn metric_columns(&self, of: &[Metric], take: impl FnMut(&Metric, Numbers)) -> Result<(), String> {
-        self.of_metrics(of, take).map_err(|error| error.to_string())
+    /// Fails if a row cannot be read.
+    pub fn metric_columns(&self, metrics: &[Metric], consume: impl FnMut(&Metric, Numbers)) -> Result<(), String> {
+        self.of_metrics(metrics, consume).map_err(|error| error.to_string())
     }
 
-    /// Passes the column of each whole-run metric to `take`. If all columns fit into memory, rows are read only once.
-    pub(crate) fn of_metrics(&self, of: &[Metric], mut take: impl FnMut(&Metric, Numbers)) -> io::Result<()> {
+    /// Passes the column of each whole-run metric to `consume`. If all columns fit into memory, rows are read only
+    /// once.
+    pub(crate) fn of_metrics(&self, metrics: &[Metric], mut consume: impl FnMut(&Metric, Numbers)) -> io::Result<()> {
         if self.columns.len() * self.count() > MAX_NUMBERS_IN_MEMORY {
-            return self.gather(of, &|row, some| metric_values(&row.columns, some), take);
+            return self.gather(metrics, &|row, batch| metric_values(&row.columns, batch), consume);
         }
         if self.whole_runs.get().is_none() {
             _ = self.whole_runs.set(self.read(self.columns.len(), &|row| metric_values(&row.columns, &self.columns))?);
         }
-        let all = self.whole_runs.get().expect("they were just read");
-        for metric in of {
-            take(metric, all.get(self.columns.binary_search(metric).ok(), self.setting_count()));
+        let cached = self.whole_runs.get().expect("they were just read");
+        for metric in metrics {
+            consume(metric, cached.get(self.columns.binary_search(metric).ok(), self.setting_count()));
         }
         Ok(())
     }
 
-    /// The one column that `pick` finds.
-    pub(crate) fn column(&self, pick: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
-        Ok(self.read(1, &|row| vec![pick(row)])?.get(Some(0), self.setting_count()))
+    /// Assembles a single column by applying `extract` to each row.
+    pub(crate) fn column(&self, extract: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
+        Ok(self.read(1, &|row| vec![extract(row)])?.get(Some(0), self.setting_count()))
     }
 
     fn setting_count(&self) -> usize {
         self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1)
     }
 
-    fn read(&self, count: usize, pick: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<RunColumns> {
+    fn read(&self, count: usize, extract: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<RunColumns> {
         let mut columns = RunColumns::new(count, self.count(), self.seeds().into_iter().collect());
-        self.visit(|run, row| columns.push(run.setting, run.seed, pick(row)))?;
+        self.visit(|run, row| columns.push(run.setting, run.seed, extract(row)))?;
         Ok(columns)
     }
 
     fn gather<K>(
         &self,
-        of: &[K],
-        pick: &impl Fn(&Row, &[K]) -> Vec<Option<f64>>,
-        mut take: impl FnMut(&K, Numbers),
+        keys: &[K],
+        extract: &impl Fn(&Row, &[K]) -> Vec<Option<f64>>,
+        mut consume: impl FnMut(&K, Numbers),
     ) -> io::Result<()> {
-        for some in of.chunks((MAX_NUMBERS_IN_MEMORY / self.count().max(1)).max(32)) {
-            let columns = self.read(some.len(), &|row| pick(row, some))?;
-            for (index, key) in some.iter().enumerate() {
-                take(key, columns.get(Some(index), self.setting_count()));
+        for batch in keys.chunks((MAX_NUMBERS_IN_MEMORY / self.count().max(1)).max(32)) {
+            let columns = self.read(batch.len(), &|row| extract(row, batch))?;
+            for (index, key) in batch.iter().enumerate() {
+                consume(key, columns.get(Some(index), self.setting_count()));
             }
         }
         Ok(())
     }
 
-    /// Returns the columns for `of` all at once. They are held in memory together, so use this only for a few columns.
+    /// Returns the columns for all `keys`. They are held in memory together, so use this only for a few columns.
     ///
     /// # Errors
-    /// A row cannot be read.
-    pub fn some_columns<K>(&self, of: &[K], pick: impl Fn(&Row, &K) -> Option<f64>) -> Result<Vec<Numbers>, String> {
-        let mut all = Vec::with_capacity(of.len());
-        self.columns(of, pick, |_, numbers| all.push(numbers))?;
-        Ok(all)
+    /// Fails if a row cannot be read.
+    pub fn some_columns<K>(
+        &self,
+        keys: &[K],
+        extract: impl Fn(&Row, &K) -> Option<f64>,
+    ) -> Result<Vec<Numbers>, String> {
+        let mut columns = Vec::with_capacity(keys.len());
+        self.columns(keys, extract, |_, numbers| columns.push(numbers))?;
+        Ok(columns)
     }
 
-    /// The summaries of all runs, by which expectations are judged.
+    /// Returns the summaries of all runs, against which expectations are evaluated.
     pub(crate) fn for_verdicts(&self, checks: &Checks) -> RunSummaries {
-        let complete = |(kept, _): &(Arc<RunSummary>, Place)| {
-            // Where the latencies cannot be read, the bound stays inconclusive.
-            match kept.facts.contains(&FactValue::NotStored).then(|| self.latencies(kept)) {
-                Some(Ok(latencies)) => Arc::new(completed(kept, &latencies)),
-                Some(Err(_)) | None => Arc::clone(kept),
+        let complete = |(summary, _): &(Arc<RunSummary>, Place)| {
+            // If the latencies cannot be read, the bound stays inconclusive.
+            match summary.facts.contains(&FactValue::NotStored).then(|| self.latencies(summary)) {
+                Some(Ok(latencies)) => Arc::new(completed(summary, &latencies)),
+                Some(Err(_)) | None => Arc::clone(summary),
             }
         };
         RunSummaries::collect(checks, self.runs.values().map(complete))
     }
 
-    /// Replaces the summary of each run by another one of the same run.
-    pub(crate) fn revise(&mut self, revised: &dyn Fn(&RunSummary) -> RunSummary) {
-        for (kept, _) in self.runs.values_mut() {
-            *kept = Arc::new(revised(kept));
+    /// Replaces each run's summary with a revised summary of that run.
+    pub(crate) fn revise(&mut self, revise: &dyn Fn(&RunSummary) -> RunSummary) {
+        for (summary, _) in self.runs.values_mut() {
+            *summary = Arc::new(revise(summary));
         }
     }
 }
 
-/// The summary of a run of an earlier build, with the values for bounds that follow from its metrics and latencies.
+/// Completes a summary from an earlier build with the bound values that follow from its metrics and latencies.
 fn completed(run: &RunSummary, latencies: &Distributions) -> RunSummary {
     let complete = |(fact, value): (&Fact, &FactValue)| match (fact, value) {
         (Fact::ForBound(query), FactValue::NotStored) => {
@@ -406,7 +410,7 @@ mod tests {
     #[test]
     fn columns_are_those_of_the_rows_in_whatever_order_they_came() {
         let record = |setting: u32, seed: u64| {
-            let kept = RunSummary { seed, ..RunSummary::failed(setting, seed, &Arc::default(), String::new()) };
+            let summary = RunSummary { seed, ..RunSummary::failed(setting, seed, &Arc::default(), String::new()) };
             let count = MetricValue::Number((10 * u64::from(setting) + seed) as f64);
             let few = (Metric::StaleReads, MetricValue::TooFewSamples);
             let windows = if seed == 1 { &["late"][..] } else { &["early", "late"] };
@@ -416,7 +420,7 @@ mod tests {
                 windows: windows.collect(),
                 ..Row::default()
             };
-            Record { kept, row, distributions: Distributions::default() }
+            Record { kept: summary, row, distributions: Distributions::default() }
         };
         let mut aggregate = Aggregate::default();
         for (setting, seed) in [(1, 2), (0, 1), (1, 1), (0, 2)] {
@@ -436,13 +440,16 @@ mod tests {
     #[test]
     fn any_subset_of_columns_is_found_in_any_row() {
         let all = &Metric::all()[..5];
-        let some = |bits: u32| all.iter().cloned().zip(0..).filter(move |(_, index)| bits >> index & 1 == 1);
-        for (held, asked) in (0..32).flat_map(|held| (0..32).map(move |asked| (held, asked))) {
+        let subset = |bits: u32| all.iter().cloned().zip(0..).filter(move |(_, index)| bits >> index & 1 == 1);
+        for (stored, requested) in (0..32).flat_map(|stored| (0..32).map(move |requested| (stored, requested))) {
             let columns =
-                some(held).map(|(metric, index): (_, u32)| (metric, MetricValue::Number(index.into()))).collect();
+                subset(stored).map(|(metric, index): (_, u32)| (metric, MetricValue::Number(index.into()))).collect();
             let row = Row { columns, ..Row::default() };
-            let asked: Vec<Metric> = some(asked).map(|(metric, _)| metric).collect();
-            assert!(row.numbers(&asked).eq(asked.iter().map(|metric| row.number(metric))), "{row:?} {asked:?}");
+            let requested: Vec<Metric> = subset(requested).map(|(metric, _)| metric).collect();
+            assert!(
+                row.numbers(&requested).eq(requested.iter().map(|metric| row.number(metric))),
+                "{row:?} {requested:?}"
+            );
         }
     }
 }

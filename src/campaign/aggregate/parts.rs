@@ -1,4 +1,4 @@
-//! The numbers of each window, group and region of a run, by which stored results are sliced.
+//! Records a run's metrics per window, client group and region, so that stored results can be sliced by them.
 
 use super::{Row, Values};
 use crate::campaign::runs::names::{REGION_PREFIX, clients_in};
@@ -16,39 +16,39 @@ pub struct OperationSubset {
     pub(crate) clients: Option<String>,
 }
 
-/// Whether a sweep stores each region of a run.
+/// Returns whether a sweep stores per-region metrics for this configuration.
 pub(crate) fn has_regions(config: &RunConfig) -> bool {
     (2..=REGIONS_MAX).contains(&config.region_names.len())
 }
 
-/// The groups and regions whose numbers are stored.
+/// Returns the client groups and regions whose metrics are stored.
 pub(crate) fn stored_clients(config: &RunConfig) -> Vec<(String, GroupId)> {
     let groups = if config.groups.len() > 1 { &config.groups[..] } else { &[] };
     let groups = groups.iter().zip(0..);
     let regions = if config.region_totals && has_regions(config) { &config.region_names[..] } else { &[] };
     let regions =
-        regions.iter().enumerate().map(|(at, name)| (format!("{REGION_PREFIX}{name}"), clients_in(config, at)));
+        regions.iter().enumerate().map(|(index, name)| (format!("{REGION_PREFIX}{name}"), clients_in(config, index)));
     groups.map(|(group, id)| (group.name.clone(), GroupId(id))).chain(regions).collect()
 }
 
-fn add(row: &mut Row, part: OperationSubset, [values, weights]: [Values; 2]) {
+fn add(row: &mut Row, subset: OperationSubset, [values, weights]: [Values; 2]) {
     if !weights.is_empty() {
-        row.weights.push((part.clone(), weights));
+        row.weights.push((subset.clone(), weights));
     }
-    row.parts.push((part, values));
+    row.parts.push((subset, values));
 }
 
 /// Adds, for each window, the metrics that a row's `windows` lack.
 pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &Measured) {
-    let mut lacking = None;
+    let mut missing_metrics = None;
     for (window, number) in config.windows.iter().zip(0..).skip(1).filter(|(_, number)| measured.was_open(*number)) {
         let metrics = match window.span {
             WindowSpan::Settle if config.settle.0 == 0 => continue,
             WindowSpan::Settle => &Metric::all_where(Metric::is_sliced),
-            _ => &*lacking.get_or_insert_with(|| Metric::all_where(Metric::is_in_window_parts)),
+            _ => &*missing_metrics.get_or_insert_with(|| Metric::all_where(Metric::is_in_window_parts)),
         };
-        let part = OperationSubset { window: Some(window.name.clone()), clients: None };
-        add(row, part, measured.values_and_weights(metrics, &Scope { window: number, ..Scope::default() }));
+        let subset = OperationSubset { window: Some(window.name.clone()), clients: None };
+        add(row, subset, measured.values_and_weights(metrics, &Scope { window: number, ..Scope::default() }));
     }
 }
 
@@ -59,10 +59,10 @@ pub(super) fn add_clients(row: &mut Row, config: &RunConfig, measured: &Measured
         let metrics = metrics.get_or_insert_with(|| Metric::all_where(Metric::is_sliced_by_clients));
         for (window, number) in config.windows.iter().zip(0..) {
             if window.span != WindowSpan::Settle && measured.was_open(number) {
-                let part =
+                let subset =
                     OperationSubset { window: (number > 0).then(|| window.name.clone()), clients: Some(name.clone()) };
                 let scope = Scope { window: number, client: Some(id), ..Scope::default() };
-                add(row, part, measured.values_and_weights(metrics, &scope));
+                add(row, subset, measured.values_and_weights(metrics, &scope));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The record that a finished run adds to a sweep: its summary, its row of numbers and its distributions.
+//! The record that a finished run adds to a sweep: its summary, its row of metrics and its distributions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,42 +25,42 @@ use crate::measure::buckets::SparseHistogram;
 use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
-/// The numbers of a run.
+/// The metrics of one run.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Row {
-    /// The columns of files, in the order of the vocabulary.
+    /// The whole-run metrics, which are the columns of result files, in vocabulary order.
     pub columns: Values,
-    /// The numbers of [`window_vocabulary`] by window, without `all` and `settle`.
+    /// The values of [`stored_window_metrics`] by window, excluding `all` and `settle`.
     pub windows: Vec<(String, Values)>,
-    /// Share of operations that failed in the worst window of a fault; without faults, of all.
+    /// The failure rate in the worst fault window, or over the whole run if there are no faults.
     pub unavailability: Option<f64>,
-    /// A fault that had not recovered when the load ended.
+    /// A fault from which the cluster had not recovered when the load ended.
     pub unrecovered: Option<String>,
-    /// The times that had not ended with the run. Since journal format 16.
+    /// The durations that had not ended when the run did. Since journal format 16.
     pub unfinished_times: Vec<UnfinishedTime>,
     /// The timeline of each region, if regions were measured.
     pub course: Option<Box<RegionTimeline>>,
-    /// Each group of clients, if there are several. Journals before format 10 lack them.
+    /// The counts of each client group, if there are several. Since journal format 10.
     pub groups: Vec<GroupCounts>,
     /// The metrics by window, client group and region. Since journal format 11. This and the fields below are read back
     /// only on demand.
     pub parts: Vec<(OperationSubset, Values)>,
-    /// The numbers that are stored only because they were asked for. Since journal format 12.
+    /// The values stored only on request. Since journal format 12.
     pub asked: Vec<(Query, MetricValue)>,
-    /// The numbers that expectations asked for. A journal has them among the run's answers.
+    /// The values that expectations need. A journal stores them among the run's answers.
     pub expected: Vec<(Query, MetricValue)>,
     /// The run's time series, if any were requested. Since journal format 12.
     pub series: Option<Box<RunSeries>>,
-    /// The denominators of the shares, rates and means in `columns` and `parts`. Since journal format 13.
+    /// The denominators of the fractions, rates and means in `columns` and `parts`. Since journal format 13.
     pub weights: Vec<(OperationSubset, Values)>,
-    /// The denominators of those in `asked` and `expected`. Since journal format 13.
+    /// The denominators of the values in `asked` and `expected`. Since journal format 13.
     pub single_weights: Vec<(Query, MetricValue)>,
-    /// Packed samples, each under the name of its distribution's P99. Since journal format 13.
+    /// Packed samples, each keyed by the query for its distribution's P99. Since journal format 13.
     pub samples: Vec<(Query, String)>,
 }
 
 impl Row {
-    /// The numbers of a run's groups and regions, and those that it was asked to record.
+    /// Creates a row with the metrics of a run's client groups and regions, and those it was asked to record.
     pub(crate) fn of_clients(config: &RunConfig, measured: &Measured) -> Row {
         let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
         parts::add_clients(&mut row, config, measured);
@@ -71,15 +71,17 @@ impl Row {
         row
     }
 
-    /// Stores the weight and the samples of a number, and returns its value.
+    /// Stores the weight and samples needed to pool a query across runs, and returns its value.
     fn add_what_pools(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
         let weighted = measured.weighted(&query.metric, scope);
         if weighted.weight > 0.0 {
             self.single_weights.push((query.clone(), MetricValue::Number(weighted.weight)));
         }
-        if let Some(of) = query.metric.pooled_from().filter(|of| self.samples_of(*of, &query.narrow).is_none()) {
-            let name = Query { metric: of.p99(), narrow: query.narrow.clone() };
-            self.samples.extend(measured.samples_of(of, scope).map(|samples| (name, pack_samples(&samples))));
+        if let Some(distribution) =
+            query.metric.pooled_from().filter(|distribution| self.samples_of(*distribution, &query.narrow).is_none())
+        {
+            let key = Query { metric: distribution.p99(), narrow: query.narrow.clone() };
+            self.samples.extend(measured.samples_of(distribution, scope).map(|samples| (key, pack_samples(&samples))));
         }
         weighted.value
     }
@@ -87,13 +89,13 @@ impl Row {
     fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
         for (query, value) in &result.answers {
             self.expected.push((query.clone(), *value));
-            // The run's distributions have the latencies of expectations, and the freshness of the whole run.
-            let is_there = Percentile::from_query(query).is_some()
+            // The run's distributions already have the latencies for expectations, and the whole run's freshness.
+            let is_stored = Percentile::from_query(query).is_some()
                 || query.metric.pooled_from() == Some(Distribution::Visibility) && query.narrow == Narrow::default();
-            let pools =
+            let is_pooled =
                 matches!(query.metric.kind(), Kind::Share | Kind::Distribution) && *value != MetricValue::NotJudged;
-            if pools
-                && !is_there
+            if is_pooled
+                && !is_stored
                 && let Some(scope) = scope(config, &query.narrow)
             {
                 self.add_what_pools(query, &scope, measured);
@@ -102,7 +104,8 @@ impl Row {
     }
 
     pub(crate) fn weight(&self, metric: &Metric, narrow: &Narrow) -> Option<f64> {
-        let lists = self.weights.iter().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
+        let lists =
+            self.weights.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         listed(lists, metric, narrow).or_else(|| named(&self.single_weights, metric, narrow).copied())?.number()
     }
 
@@ -110,74 +113,76 @@ impl Row {
         named(&self.samples, &distribution.p99(), narrow)
     }
 
-    /// Its lists of values, each with its window and its clients.
+    /// Returns the row's value lists, each with its window and clients.
     fn lists(&self) -> impl Iterator<Item = (Option<&String>, Option<&String>, &Values)> {
         let windows = self.windows.iter().map(|(name, values)| (Some(name), None, values));
-        let parts = self.parts.iter().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
+        let parts = self.parts.iter().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         [(None, None, &self.columns)].into_iter().chain(windows).chain(parts)
     }
 
-    /// The individually requested numbers, which are not in `lists`.
+    /// Returns the individually requested values, which are not in `value_lists`.
     fn single(&self) -> impl Iterator<Item = &(Query, MetricValue)> {
         self.asked.iter().chain(&self.expected)
     }
 
-    /// Looks up a metric for a window, clients, nodes or step among all numbers of the row.
+    /// Looks up a metric for a window, clients, nodes or step among all values of the row.
     pub(crate) fn value(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
         listed(self.lists(), metric, narrow).or_else(|| named(self.single(), metric, narrow).copied())
     }
 
-    /// Why it may have nothing to measure for a number.
+    /// Returns why the run may have nothing to measure for a query.
     pub(crate) fn absence(&self, Query { metric, narrow }: &Query) -> Option<Gap> {
         absence(metric, &|metric| self.number(metric), &|metric| self.value(metric, narrow)?.number())
     }
 
-    /// Gives a number a value in the place of any that it has.
+    /// Sets a query's value, replacing any stored one.
     pub(crate) fn replace(&mut self, query: Query, value: MetricValue) {
         let Query { metric, narrow } = &query;
         let windows = self.windows.iter_mut().map(|(name, values)| (Some(&*name), None, values));
-        let parts = self.parts.iter_mut().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
+        let parts =
+            self.parts.iter_mut().map(|(subset, values)| (subset.window.as_ref(), subset.clients.as_ref(), values));
         for (window, clients, values) in [(None, None, &mut self.columns)].into_iter().chain(windows).chain(parts) {
-            let is_it = (window, clients) == (window_of(narrow), narrow.client.as_ref());
-            values.retain(|(stored, _)| stored != metric || !is_it || narrow.nodes.is_some() || narrow.step.is_some());
+            let is_match = (window, clients) == (window_of(narrow), narrow.client.as_ref());
+            values
+                .retain(|(stored, _)| stored != metric || !is_match || narrow.nodes.is_some() || narrow.step.is_some());
         }
         self.asked.insert(0, (query, value));
     }
 
-    /// All its numbers by part, each once.
+    /// Returns all values grouped by scope, without duplicates.
     pub(crate) fn slices(&self) -> BTreeMap<Narrow, Values> {
-        let mut all: BTreeMap<Narrow, Values> = BTreeMap::new();
+        let mut by_scope: BTreeMap<Narrow, Values> = BTreeMap::new();
         for (window, clients, values) in self.lists() {
             let narrow = Narrow { window: window.cloned(), client: clients.cloned(), ..Narrow::default() };
-            add_missing_values(all.entry(narrow).or_default(), values);
+            add_missing_values(by_scope.entry(narrow).or_default(), values);
         }
         for (query, value) in self.single() {
-            add_missing_values(all.entry(query.narrow.clone()).or_default(), &[(query.metric.clone(), *value)]);
+            add_missing_values(by_scope.entry(query.narrow.clone()).or_default(), &[(query.metric.clone(), *value)]);
         }
-        all
+        by_scope
     }
 
-    /// The number in a column, if there is one.
+    /// Returns a whole-run metric's value, if it has one.
     pub fn number(&self, metric: &Metric) -> Option<f64> {
         metric_value(&self.columns, metric)
     }
 
-    /// The number of real operations that each simulated operation stands for.
+    /// Returns the number of real operations that each simulated operation represents.
     pub(crate) fn sample(&self) -> u64 {
         self.number(&Metric::RunSample).map_or(1, |sample| sample as u64)
     }
 
-    /// The numbers in these columns, which are in the order of the vocabulary.
+    /// Returns the values of these whole-run metrics, which must be in vocabulary order.
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
         metric_values(&self.columns, metrics).into_iter()
     }
 
-    /// The counts of one harm over the whole run.
+    /// Returns the counts of one harm over the whole run.
     pub(crate) fn events(&self, kind: HarmKind) -> Option<Events> {
         kind.in_catalogue().events(&|metric| self.number(metric))
     }
 
-    /// A metric's value for the whole run, or for a window if the row stores it for that window.
+    /// Returns a metric's value for the whole run, or for a window if the row stores it for that window.
     pub(crate) fn number_during(&self, window: Option<&str>, metric: &Metric) -> Option<f64> {
         match window {
             None | Some("all") => self.number(metric),
@@ -185,17 +190,17 @@ impl Row {
         }
     }
 
-    /// The headline numbers of a window that was open.
+    /// Returns the headline metrics of a window, if it opened.
     fn window(&self, name: &str) -> Option<&Values> {
-        self.windows.iter().find(|(known, _)| known == name).map(|(_, values)| values)
+        self.windows.iter().find(|(stored, _)| stored == name).map(|(_, values)| values)
     }
 
-    /// A headline number of a window, if it was open.
+    /// Returns a headline metric of a window, if it opened.
     pub fn number_in(&self, window: &str, metric: &Metric) -> Option<f64> {
         self.window(window).and_then(|values| metric_value(values, metric))
     }
 
-    /// A headline number of a window; of the whole run if it has no such window.
+    /// Returns a headline metric of a window, falling back to the whole run if there is no such window.
     pub fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
         metric_value(self.window(window).unwrap_or(&self.columns), metric)
     }
@@ -205,21 +210,26 @@ fn window_of(narrow: &Narrow) -> Option<&String> {
     narrow.window.as_ref().filter(|name| *name != "all")
 }
 
-/// Looks a number up in lists of values, each with its window and its clients.
+/// Looks up a metric in value lists, each tagged with its window and clients.
 fn listed<'a>(
     lists: impl Iterator<Item = (Option<&'a String>, Option<&'a String>, &'a Values)>,
     metric: &Metric,
     narrow: &Narrow,
 ) -> Option<MetricValue> {
-    let part =
+    let wanted =
         (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_of(narrow), narrow.client.as_ref()))?;
-    let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == part);
+    let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == wanted);
     lists.find_map(|(.., values)| Some(values[values.binary_search_by(|entry| entry.0.cmp(metric)).ok()?].1))
 }
 
-/// Looks up the entry for a number, in whichever order its name lists nodes.
-fn named<'a, T: 'a>(all: impl IntoIterator<Item = &'a (Query, T)>, metric: &Metric, narrow: &Narrow) -> Option<&'a T> {
-    all.into_iter()
+/// Looks up the entry for a query, ignoring the order of its nodes.
+fn named<'a, T: 'a>(
+    entries: impl IntoIterator<Item = &'a (Query, T)>,
+    metric: &Metric,
+    narrow: &Narrow,
+) -> Option<&'a T> {
+    entries
+        .into_iter()
         .find(|(query, _)| query.metric == *metric && selects_the_same(narrow, &query.narrow))
         .map(|(_, entry)| entry)
 }
@@ -229,36 +239,35 @@ fn selects_the_same(narrow: &Narrow, stored: &Narrow) -> bool {
         && stored.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
 }
 
-/// A run that has just finished.
+/// The data of a run that has just finished.
 #[derive(Clone, Debug)]
 pub(crate) struct Record {
     /// The summary of the run, which stays in memory.
     pub kept: RunSummary,
-    /// Its numbers.
     pub row: Row,
     /// The distributions that are added to those of the run's setting.
     pub distributions: Distributions,
 }
 
 impl Record {
-    /// The record of a run in which the simulator failed. It counts as a run but has no numbers.
-    pub fn failed(kept: RunSummary) -> Record {
-        Record { kept, row: Row::default(), distributions: Distributions::default() }
+    /// Creates the record of a run in which the simulator failed. It counts as a run but has no metrics.
+    pub fn failed(summary: RunSummary) -> Record {
+        Record { kept: summary, row: Row::default(), distributions: Distributions::default() }
     }
 
     /// Builds the record of a finished run.
     ///
     /// # Panics
-    /// If the run did not keep its numbers.
+    /// Panics if the run did not keep its measurements.
     pub fn of(config: &RunConfig, result: &RunResult) -> Record {
         let measured = result.measured.as_ref().expect("a run comes here with all its numbers");
         let tally = measured.tally(0, None);
         let mut latency = BTreeMap::new();
         for kind in 0..OpClass::ALL.len() {
             for outcome in 0..OUTCOMES {
-                let spread = tally.latency(kind, Some(outcome), false);
-                if spread.count() > 0 && measured.has_full_load() {
-                    latency.insert((kind, outcome), SparseHistogram::of(&spread));
+                let histogram = tally.latency(kind, Some(outcome), false);
+                if histogram.count() > 0 && measured.has_full_load() {
+                    latency.insert((kind, outcome), SparseHistogram::of(&histogram));
                 }
             }
         }
@@ -314,7 +323,7 @@ fn pools(
     }
     let bounded =
         result.facts.keys().filter_map(|fact| if let Fact::ForBound(query) = fact { Some(query) } else { None });
-    let asked =
+    let requested =
         result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|percentile| percentile.population);
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
     let has_regions = config.region_names.len() > 1 && (config.by_region || config.region_totals);
@@ -323,21 +332,25 @@ fn pools(
     for clients in regions.chain(groups.iter().map(|group| group.name.clone())) {
         slices.extend(["all", "before", "during", "after"].map(|window| (window, Some(clients.clone()))));
     }
-    // Whoever asks for the window of the only fault gets `during`, unless that has taken operations from `before`.
-    let of_steps = config.windows.iter().zip(0..).filter(|(window, _)| matches!(window.span, WindowSpan::Step(_)));
+    // A query for the only fault's window is answered from `during`, unless that includes operations from `before`.
+    let step_windows = config.windows.iter().zip(0..).filter(|(window, _)| matches!(window.span, WindowSpan::Step(_)));
     let during = config.windows.iter().position(|window| window.span == WindowSpan::During);
     let count = |window: u32| measured.tally(window, None).started_and_ok(MetricOp::Ops as usize)[0];
-    if let ([(only, number)], Some(during)) = (&Vec::from_iter(of_steps)[..], during)
+    if let ([(only, number)], Some(during)) = (&Vec::from_iter(step_windows)[..], during)
         && count(*number) != count(during as u32)
     {
-        let of_during = slices.iter().filter(|(window, _)| *window == "during");
-        slices.extend(of_during.map(|(_, clients)| (only.name.as_str(), clients.clone())).collect::<Vec<_>>());
+        let during_slices = slices.iter().filter(|(window, _)| *window == "during");
+        slices.extend(during_slices.map(|(_, clients)| (only.name.as_str(), clients.clone())).collect::<Vec<_>>());
     }
     slices.retain(|(name, _)| {
-        config.windows.iter().position(|window| window.name == *name).is_some_and(|at| measured.was_open(at as u32))
+        config
+            .windows
+            .iter()
+            .position(|window| window.name == *name)
+            .is_some_and(|index| measured.was_open(index as u32))
     });
 
-    let mut populations = BTreeSet::from_iter(asked);
+    let mut populations = BTreeSet::from_iter(requested);
     let single_key = [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete].map(OpClass::from);
     for (window, client) in slices {
         for op in single_key.into_iter().chain([OpClass::MultiGet]) {
@@ -356,33 +369,33 @@ fn pools(
     pools
 }
 
-/// Share of operations that failed in the worst window of a fault, else while there were faults, else in all.
+/// Returns the failure rate in the worst fault window, falling back to `during` and then to the whole run.
 fn unavailability(config: &RunConfig, measured: &Measured) -> Option<f64> {
-    let mut in_faults = Vec::new();
+    let mut fault_failure_rates = Vec::new();
     let mut during = None;
-    for (number, window) in config.windows.iter().enumerate() {
+    for (index, window) in config.windows.iter().enumerate() {
         match window.span {
             WindowSpan::Step(step) if matches!(config.steps[step as usize].action, Action::Fault(_)) => {
-                in_faults.extend(failed_share(measured, number))
+                fault_failure_rates.extend(failed_share(measured, index))
             }
-            WindowSpan::During if config.has_faults() => during = failed_share(measured, number),
+            WindowSpan::During if config.has_faults() => during = failed_share(measured, index),
             _ => {}
         }
     }
-    in_faults.into_iter().max_by(f64::total_cmp).or(during).or_else(|| failed_share(measured, 0))
+    fault_failure_rates.into_iter().max_by(f64::total_cmp).or(during).or_else(|| failed_share(measured, 0))
 }
 
-fn failed_share(measured: &Measured, number: usize) -> Option<f64> {
-    let scope = Scope { window: number as u32, ..Scope::default() };
+fn failed_share(measured: &Measured, index: usize) -> Option<f64> {
+    let scope = Scope { window: index as u32, ..Scope::default() };
     measured.value(&Metric::Success(MetricOp::Ops), &scope).number().map(|success| 1.0 - success)
 }
 
-/// The headline metrics, which are reported for windows and for differences between settings.
+/// Returns the headline metrics, which are reported for windows and for differences between settings.
 pub fn headline() -> Vec<Metric> {
     Metric::all_where(Metric::is_headline)
 }
 
-/// The metrics that a row has of each window: the headline, and the counts by which shares are pooled.
+/// Returns the metrics that a row stores per window: the headline metrics, and the counts needed to pool fractions.
 pub fn window_vocabulary() -> Vec<Metric> {
     Metric::all_where(Metric::is_in_window_rows)
 }

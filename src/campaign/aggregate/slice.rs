@@ -1,4 +1,4 @@
-//! Collects what the runs of a sweep have stored of one number.
+//! Collects the stored values of one query from all runs of a sweep.
 
 use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
 
@@ -24,9 +24,9 @@ pub(crate) struct Slice {
     pub stored: Query,
     /// Whether the query's window lies within the window `during`.
     is_of_a_fault: bool,
-    /// Whether it is a further percentile of a distribution whose P99 is stored unasked.
+    /// Whether the metric is another percentile of a distribution whose P99 is stored by default.
     is_beside_stored_p99: bool,
-    /// Whether some run has an entry for the number, and whether some run has none.
+    /// Whether some run has an entry for the query, and whether some run has none.
     pub is_in_some_runs: bool,
     pub is_missing_in_some_runs: bool,
     pub settings: Vec<SliceOfSetting>,
@@ -35,7 +35,7 @@ pub(crate) struct Slice {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SliceOfSetting {
     pub runs: Vec<RunPart>,
-    /// The median from `windows.csv`, for results that lack the values of single runs.
+    /// The median from `windows.csv`, for results that lack per-run values.
     pub stored_median: Option<Cell>,
     sample: u64,
     /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
@@ -58,46 +58,46 @@ impl Slice {
     }
 
     pub fn add(&mut self, setting: usize, seed: u64, row: &Row, latencies: &Distributions) {
-        // A run in which the simulator failed has no numbers, and is reported as such.
+        // A run in which the simulator failed has no metrics, and is reported as failed.
         if row.columns.is_empty() || setting >= self.settings.len() {
             return;
         }
         let Query { metric, narrow } = &self.stored;
         let samples = samples(&self.stored, self.is_of_a_fault, row, latencies);
         let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
-        // Where runs store the P99 unasked, one without it has no samples.
-        let is_there = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
+        // If runs store the P99 by default, a run without it has no samples.
+        let is_present = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
         self.is_in_some_runs |= has_value;
-        self.is_missing_in_some_runs |= !is_there;
-        let of_setting = &mut self.settings[setting];
-        of_setting.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
-        of_setting.sample = row.sample();
+        self.is_missing_in_some_runs |= !is_present;
+        let slice = &mut self.settings[setting];
+        slice.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
+        slice.sample = row.sample();
         if metric.is_additive() && narrow.window.is_none() {
             let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
-            of_setting.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
+            slice.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
     }
 
-    /// Whether the results have any data for this metric.
+    /// Returns whether the results have any data for this metric.
     pub fn is_stored(&self) -> bool {
         self.is_in_some_runs || self.has_only_medians()
     }
 
-    /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
+    /// Returns each setting's estimate. If some setting lacks the data for pooling, all use medians to stay comparable.
     pub fn cells(&self, rule: Rule) -> Vec<Cell> {
-        let of = |setting: &SliceOfSetting| {
+        let to_cell = |setting: &SliceOfSetting| {
             setting.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &setting.runs, rule))
         };
-        let all: Vec<_> = self.settings.iter().map(of).collect();
-        let has_medians = all
+        let cells: Vec<_> = self.settings.iter().map(to_cell).collect();
+        let has_medians = cells
             .iter()
             .any(|cell| cell.statistic == Statistic::Median && !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)));
-        let has_others = all.iter().any(|cell| cell.statistic != Statistic::Median);
+        let has_others = cells.iter().any(|cell| cell.statistic != Statistic::Median);
         let has_seeds = self.settings.iter().any(|setting| setting.runs.len() > 1);
-        if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { all }
+        if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { cells }
     }
 
-    /// Whether a setting's cell withholds a value although some of its runs have one.
+    /// Returns whether a setting's cell withholds a value although some of its runs have one.
     pub fn withholds(&self, cells: &[Cell]) -> bool {
         self.settings.iter().zip(cells).any(|(setting, cell)| {
             matches!(cell.value, Err(Gap::Failures | Gap::TooFewSamples))
@@ -105,33 +105,34 @@ impl Slice {
         })
     }
 
-    /// Whether the results have only the medians of some setting, and not the values of its runs.
+    /// Returns whether some setting has only a stored median, and no per-run values.
     pub fn has_only_medians(&self) -> bool {
         self.settings.iter().any(|setting| setting.stored_median.is_some())
     }
 
-    /// The number of one setting over that of another. With `of_failures` it is the complement of a success rate.
-    pub fn ratio(&self, settings: [usize; 2], medians: bool, of_failures: bool) -> Cell {
+    /// Returns the ratio of two settings' values. With `use_complement`, success rates are compared as failure rates.
+    pub fn ratio(&self, settings: [usize; 2], medians: bool, use_complement: bool) -> Cell {
         let metric = &self.query.metric;
         ratio(metric, settings.map(|setting| &self.settings[setting].runs[..]), &|runs, has_interval| {
             let cell = reduce(metric, runs, Rule { medians, skips_intervals: !has_interval, tail: Some(TAIL) });
-            if of_failures { cell.complement() } else { cell }
+            if use_complement { cell.complement() } else { cell }
         })
     }
 
-    /// The stale reads of `stale.fraction`, or the failures behind a success rate.
+    /// Returns the stale reads behind `stale.fraction`, or the failures behind a success rate.
     pub fn harm(&self, setting: usize) -> Option<Harm> {
-        let of_setting = self.settings.get(setting)?;
+        let slice = self.settings.get(setting)?;
         let is_stale = self.query.metric == Metric::StaleFraction;
-        let runs = of_setting.runs.iter().filter_map(|run| {
-            let share = run.value.number()?;
-            Some(events(if is_stale { share } else { 1.0 - share }, run.weight? * of_setting.sample as f64))
+        let runs = slice.runs.iter().filter_map(|run| {
+            let fraction = run.value.number()?;
+            Some(events(if is_stale { fraction } else { 1.0 - fraction }, run.weight? * slice.sample as f64))
         });
         let kind = if is_stale { HarmKind::StaleReads } else { HarmKind::FailedOperations };
-        Harm::of_runs(setting, kind, &Vec::from_iter(runs), of_setting.sample)
+        Harm::of_runs(setting, kind, &Vec::from_iter(runs), slice.sample)
     }
 
-    /// The largest mean count that a setting omits because it falls into `settle`, among the settings where that
+    /// Returns the largest mean count that a setting omits because it falls into `settle`, among the settings where
+    /// that
     /// exceeds a quarter of the reported count.
     pub fn in_settle(&self) -> Option<f64> {
         let total = |setting: &SliceOfSetting| setting.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
@@ -141,7 +142,7 @@ impl Slice {
 }
 
 impl RunPart {
-    /// What a run has stored under a query. It keeps the samples only if pooling needs them.
+    /// Extracts a run's data for a query, keeping the samples only if pooling needs them.
     pub(crate) fn of_row(query: &Query, seed: u64, row: &Row, latencies: &Distributions) -> RunPart {
         let mut run = RunPart::with_samples(query, seed, row, samples(query, false, row, latencies));
         run.samples.take_if(|_| query.metric.quantile().is_none() && !matches!(query.metric, Metric::FreshAt(_)));
@@ -169,7 +170,7 @@ impl RunPart {
             ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
         };
         run.floor = floor(row, query, &run);
-        // Results omit the rate of a kind of operation that a run never drew.
+        // Results omit the rate of an operation type that a run never issued.
         if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
             && number(Metric::Count(op)).is_none()
         {
@@ -180,36 +181,36 @@ impl RunPart {
     }
 }
 
-/// The value that a run has stored, or that its samples give.
+/// Returns the run's stored value, or computes it from the samples.
 fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
     row.value(metric, narrow).or_else(|| {
         let samples = samples?;
-        let of = metric.distribution()?;
+        let distribution = metric.distribution()?;
         let q = metric.quantile()?;
         Some(match samples {
             Samples::Freshness(freshness) => freshness.time_until_visible(q, metric.samples_needed()),
-            _ if samples.count(of) < metric.samples_needed() => MetricValue::TooFewSamples,
-            _ => MetricValue::Number(samples.quantile(of, q)),
+            _ if samples.count(distribution) < metric.samples_needed() => MetricValue::TooFewSamples,
+            _ => MetricValue::Number(samples.quantile(distribution, q)),
         })
     })
 }
 
-/// `is_of_a_fault` says that the query's window lies within the window `during`.
-pub(crate) fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
+/// Returns a run's samples for a query. `is_fault_window` means that the query's window lies within `during`.
+pub(crate) fn samples(query: &Query, is_fault_window: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
     let distribution = query.metric.pooled_from()?;
     let narrow = &query.narrow;
     if let Some(packed) = row.samples_of(distribution, narrow) {
         return unpack_samples(packed);
     }
     if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
-        // Packing rounds, and a run must count the same before and after it is stored.
+        // Packing rounds the samples, and a run must give the same result before and after it is stored.
         return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
     }
     let percentile = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
     let times = latencies.times(&percentile).or_else(|| {
-        // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
+        // Runs store the latencies of `during` by default, and a fault's window often has the same operations.
         let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
-        if !is_of_a_fault || count(narrow.window.as_deref()?)? != count("during")? {
+        if !is_fault_window || count(narrow.window.as_deref()?)? != count("during")? {
             return None;
         }
         latencies.times(&Percentile {
@@ -220,7 +221,8 @@ pub(crate) fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: 
     Some(Samples::Histogram(times.ok.clone(), times.failed))
 }
 
-/// The stored percentile of a run counts a quick failure as fast.
+/// Returns a lower bound for a run's percentile if it had failures, since the stored value counts a quick failure as
+/// fast.
 fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
     match (metric, &run.samples) {
         _ if run.failures?.count == 0 || !metric.distribution()?.includes_failures() => None,
@@ -232,19 +234,19 @@ fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f
     }
 }
 
-fn events(share: f64, operations: f64) -> Events {
-    Events { count: (share * operations).round() as u64, operations: operations.round() as u64 }
+fn events(fraction: f64, operations: f64) -> Events {
+    Events { count: (fraction * operations).round() as u64, operations: operations.round() as u64 }
 }
 
-/// The weights that follow from counts, which results of all formats have. They count simulated operations.
+/// Derives a weight, in simulated operations, from the counts that all result formats have.
 fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64> {
     let number = |metric: Metric| row.value(&metric, narrow)?.number();
-    let real = match metric.counted_among() {
+    let full_scale_count = match metric.counted_among() {
         Some((class, false)) => number(class.count_metric())?,
         Some((class, true)) => number(class.count_metric())? * number(class.success_metric())?,
-        // As the harm counts them.
+        // Use the denominator of the corresponding harm.
         None if *metric == Metric::LostFraction => row.events(HarmKind::LostWrites)?.operations as f64,
         None => return None,
     };
-    Some((real / row.sample() as f64).round())
+    Some((full_scale_count / row.sample() as f64).round())
 }

@@ -1,4 +1,4 @@
-//! The amount of each harm in one run, and the causes that the run recorded.
+//! Counts each harm in one run, and attributes it to the causes that the run recorded.
 
 use std::iter::Sum;
 use std::ops::Add;
@@ -42,7 +42,7 @@ impl Sum for Amount {
 pub(crate) struct Amounts(pub [Amount; CheckHarmKind::ALL.len()]);
 
 impl Amounts {
-    /// Measures each harm in a run; `None` if the run did not keep its measurements.
+    /// Measures each harm in a run. Returns `None` if the run did not keep its measurements.
     pub fn from_run(spec: &Spec, config: &RunConfig, result: &RunResult) -> Option<Amounts> {
         let run = Run { spec, config, result, measured: result.measured.as_ref()? };
         Some(Amounts(CheckHarmKind::ALL.map(|kind| run.amount(kind).unwrap_or_default())))
@@ -53,7 +53,7 @@ impl Amounts {
     }
 }
 
-/// A run that was measured.
+/// A finished run with its scenario, configuration and measurements.
 pub(super) struct Run<'a> {
     pub spec: &'a Spec,
     pub config: &'a RunConfig,
@@ -62,11 +62,11 @@ pub(super) struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// `None` if the run has not measured the harm.
+    /// Returns the amount of a harm, or `None` if the run did not measure it.
     pub fn amount(&self, kind: CheckHarmKind) -> Option<Amount> {
         let Events { count, mut operations } =
             kind.events(&|metric| self.measured.value(metric, &Scope::default()).number())?;
-        // A check gives the share among the reads that a session guarantee is about.
+        // A check reports the fraction among only those reads that the session guarantee covers.
         if let Metric::SessionViolations(guarantee) = kind.declaration().metric {
             let [reads, _] = self.measured.judged()?.tally(0, None).guarantees[guarantee as usize];
             operations = reads * self.measured.sample();
@@ -74,7 +74,7 @@ impl Run<'_> {
         Some(Amount { events: count, operations })
     }
 
-    /// Whether the run could have shown a harm, so that a zero says something.
+    /// Returns whether the run could have shown a harm, so that a count of zero is meaningful.
     pub fn has_tested(&self, kind: CheckHarmKind, amount: Amount) -> bool {
         let has_operations = amount.operations > 0 || kind.declaration().among == Among::StoredData;
         has_operations
@@ -90,7 +90,7 @@ impl Run<'_> {
     /// Divides the events of a harm among their recorded causes.
     pub fn causes(&self, kind: CheckHarmKind, events: u64) -> Causes {
         let count = |metric| self.number(metric) as u64;
-        let mut known = match kind {
+        let mut causes = match kind {
             LostWrites => LossCause::EACH.map(|cause| (Cause::Loss(cause), count(cause.metric()))).collect::<Vec<_>>(),
             UnreachableWrites => vec![(Cause::HoldersDown, events)],
             ShadowedWrites => vec![(Cause::Shadowed, events)],
@@ -107,15 +107,15 @@ impl Run<'_> {
             }
             _ => Vec::new(),
         };
-        known.push((Cause::Unrecorded, events - known.iter().map(|(_, events)| events).sum::<u64>()));
-        Causes(known)
+        causes.push((Cause::Unrecorded, events - causes.iter().map(|(_, events)| events).sum::<u64>()));
+        Causes(causes)
     }
 
     fn number(&self, metric: Metric) -> f64 {
         self.measured.value(&metric, &Scope::default()).number().unwrap_or(0.0)
     }
 
-    /// Whether a replica could lack a value: a write that it has missed, or an initial value that it has lost.
+    /// Returns whether a replica could lack a value, by missing a write or losing an initial value.
     fn may_have_old_copies(&self) -> bool {
         let Some(judged) = self.measured.judged() else { return false };
         let mut steps = self.config.steps.iter();

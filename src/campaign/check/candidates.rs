@@ -1,6 +1,6 @@
-//! What might cause a harm in a scenario, each with the `--set` options that remove it.
+//! Lists the possible causes of a harm in a scenario, each with the `--set` overrides that remove it.
 //!
-//! A candidate is a guess. It is named only after `experiments` has shown that the harm goes away with it.
+//! A candidate is only a hypothesis. It is reported once `experiments` has shown that its overrides remove the harm.
 
 use crate::campaign::harms::CheckHarmKind::{self, *};
 use crate::kernel::time::Span;
@@ -16,7 +16,7 @@ use crate::workload::config::ContextRule;
 /// Pairs of a scenario path and a value, as `--set` takes them.
 pub(crate) type Overrides = Vec<(String, String)>;
 
-/// A possible cause.
+/// A possible cause of a harm.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Candidate {
     pub words: String,
@@ -26,63 +26,73 @@ pub(super) struct Candidate {
 
 impl Candidate {
     /// Combines several candidates into one that removes all their causes.
-    pub fn joined<'a>(changes: impl IntoIterator<Item = &'a Candidate>) -> Candidate {
-        let (words, sets): (Vec<&str>, Vec<Overrides>) =
-            changes.into_iter().map(|candidate| (candidate.words.as_str(), candidate.set.clone())).unzip();
-        Candidate { words: words.join("; and "), set: sets.concat() }
+    pub fn joined<'a>(candidates: impl IntoIterator<Item = &'a Candidate>) -> Candidate {
+        let (descriptions, overrides): (Vec<&str>, Vec<Overrides>) =
+            candidates.into_iter().map(|candidate| (candidate.words.as_str(), candidate.set.clone())).unzip();
+        Candidate { words: descriptions.join("; and "), set: overrides.concat() }
     }
 }
 
-/// The weaknesses of a configuration that can lead to a harm. `is_reached` says whether any run reached a coverage point.
+/// Returns the configuration weaknesses that can lead to a harm. `is_reached` says whether any run reached a coverage
+/// point.
 pub(super) fn in_configuration(
     kind: CheckHarmKind,
     spec: &Spec,
     is_reached: &dyn Fn(CoveragePoint) -> bool,
 ) -> Vec<Candidate> {
     let cluster = &spec.cluster;
-    let is_of_reads = matches!(kind, StaleReads | OwnWritesMissed | ReturningDeletes);
-    let is_of_writes = is_of_reads || matches!(kind, LostWrites | UnreachableWrites | ShadowedWrites | MaskedWrites);
+    let affects_reads = matches!(kind, StaleReads | OwnWritesMissed | ReturningDeletes);
+    let affects_writes =
+        affects_reads || matches!(kind, LostWrites | UnreachableWrites | ShadowedWrites | MaskedWrites);
     let needs_repair = matches!(kind, Divergence | ReturningDeletes | LostInitialValues);
-    let fails = kind == FailedOperations;
-    let clocks = match cluster.versioning {
+    let is_failure = kind == FailedOperations;
+    let versioning_cause = match cluster.versioning {
         Versioning::LastWriteWins(_) => "last write wins keeps the higher timestamp, whatever a write had seen",
         Versioning::NewestSibling => "nodes keep only the newest of two concurrent writes",
         _ => "vector clocks can mistake a concurrent write for an older one",
     };
     let changes = [
         (
-            is_of_writes,
+            affects_writes,
             "reads or writes wait for less than a quorum of all replicas",
-            levels(spec, |got, n| 2 * got <= n),
+            levels(spec, |responses, n| 2 * responses <= n),
         ),
-        (fails, "reads or writes wait for more than a quorum of replicas", levels(spec, |got, n| got > n / 2 + 1)),
-        (is_of_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
+        (
+            is_failure,
+            "reads or writes wait for more than a quorum of replicas",
+            levels(spec, |responses, n| responses > n / 2 + 1),
+        ),
+        (affects_writes, "the quorum is sloppy, so stand-ins answer in place of owners", strict_quorums(spec)),
         (kind == ReturningDeletes, "clients merge sets by union, which keeps removed items", observed_removes(spec)),
         (matches!(kind, LostItems | ReturningDeletes), "clients keep only one sibling", lossless_merges(spec)),
-        (is_of_writes || kind == Divergence, "tombstones are discarded", lasting_tombstones(spec, is_reached)),
-        (is_of_writes, clocks, dotted_versions(spec)),
+        (affects_writes || kind == Divergence, "tombstones are discarded", lasting_tombstones(spec, is_reached)),
+        (affects_writes, versioning_cause, dotted_versions(spec)),
         (
-            !fails && is_reached(CoveragePoint::UnflushedLost),
+            !is_failure && is_reached(CoveragePoint::UnflushedLost),
             "nodes lose writes that they have not flushed",
             durable_writes(spec),
         ),
         (needs_repair, "anti-entropy (repair) is off", repairs(spec)),
-        (!fails && cluster.hints == Mechanism::Off, "hinted handoff is off", set("cluster.hints", "on")),
-        (!fails, "hints expire or are dropped", lasting_hints(is_reached)),
-        (is_of_reads && cluster.read_repair == Mechanism::Off, "read repair is off", set("cluster.read_repair", "on")),
-        (fails, "requests wait for storage or the CPU", no_queues(spec)),
+        (!is_failure && cluster.hints == Mechanism::Off, "hinted handoff is off", set("cluster.hints", "on")),
+        (!is_failure, "hints expire or are dropped", lasting_hints(is_reached)),
+        (
+            affects_reads && cluster.read_repair == Mechanism::Off,
+            "read repair is off",
+            set("cluster.read_repair", "on"),
+        ),
+        (is_failure, "requests wait for storage or the CPU", no_queues(spec)),
         (spec.network.loss.0 > 0.0, "the network loses messages", set("network.loss", "0")),
     ];
-    let possible = changes.into_iter().filter(|(applies, _, set)| *applies && !set.is_empty());
-    possible.map(|(_, words, set)| Candidate { words: words.into(), set }).collect()
+    let possible = changes.into_iter().filter(|(applies, _, overrides)| *applies && !overrides.is_empty());
+    possible.map(|(_, description, overrides)| Candidate { words: description.into(), set: overrides }).collect()
 }
 
-/// The candidate for operations that fail without any fault. Longer timeouts would also outlast faults, and so take the
-/// blame for them.
+/// Returns the candidate for operations that fail without any fault. It is not tried otherwise, because longer timeouts
+/// would also outlast faults and be mistaken for the cause.
 pub(super) fn short_timeouts(spec: &Spec) -> Candidate {
-    let of_clients = spec.clients.iter().flat_map(|group| set(&format!("clients.{}.timeout", group.name), "1min"));
-    let set = of_clients.chain(set("cluster.coordination.timeout", "1min")).collect();
-    Candidate { words: "healthy nodes take longer than a timeout allows".into(), set }
+    let client_timeouts = spec.clients.iter().flat_map(|group| set(&format!("clients.{}.timeout", group.name), "1min"));
+    let overrides = client_timeouts.chain(set("cluster.coordination.timeout", "1min")).collect();
+    Candidate { words: "healthy nodes take longer than a timeout allows".into(), set: overrides }
 }
 
 fn set(path: &str, value: &str) -> Overrides {
@@ -93,7 +103,7 @@ fn set_if(is_needed: bool, path: &str, value: &str) -> Overrides {
     if is_needed { set(path, value) } else { Vec::new() }
 }
 
-/// Overrides that set R or W to `quorum` wherever `differs(responses waited for, N)` is true.
+/// Returns overrides that set R or W to `quorum` wherever `differs(responses waited for, N)` is true.
 fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
     let replicas = Replicas::of(spec, &NameTable::of(spec));
     let mut changes = Overrides::new();
@@ -170,7 +180,7 @@ fn durable_writes(spec: &Spec) -> Overrides {
     [flush, set_if(storage.buffer != Mechanism::Off, "cluster.storage.buffer", "off")].concat()
 }
 
-/// Anti-entropy with twenty rounds while the cluster settles, as convergence assumes.
+/// Returns overrides that enable anti-entropy with twenty rounds during `settle`, as convergence assumes.
 fn repairs(spec: &Spec) -> Overrides {
     let is_off = spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none());
     let every = Span((spec.settle.0 / 20).clamp(Span::from_secs(1).0 / 10, Span::from_secs(60).0));

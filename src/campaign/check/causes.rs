@@ -1,4 +1,4 @@
-//! The recorded causes of harms. The judge records the cause of each lost write, and clients record the cause of each
+//! The recorded causes of harms. The checker records the cause of each lost write, and clients record the cause of each
 //! failed operation.
 //!
 //! For harms without a recorded cause, `experiments` searches for one.
@@ -17,7 +17,7 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    /// Describes the cause; `None` for a mere symptom such as a timeout, which explains nothing.
+    /// Describes the cause. Returns `None` for a mere symptom such as a timeout, which explains nothing.
     pub const fn words(self) -> Option<&'static str> {
         Some(match self {
             Cause::Loss(LossCause::LastWriteWins) => "last write wins kept another write, which had a higher timestamp",
@@ -45,21 +45,21 @@ impl Cause {
     }
 }
 
-/// The events of one harm by their cause.
+/// The event counts of one harm, by cause.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Causes(pub Vec<(Cause, u64)>);
 
 impl Causes {
     pub fn add(&mut self, other: &Causes) {
         for &(cause, events) in &other.0 {
-            match self.0.iter_mut().find(|(known, _)| *known == cause) {
-                Some((_, known)) => *known += events,
+            match self.0.iter_mut().find(|(existing, _)| *existing == cause) {
+                Some((_, existing)) => *existing += events,
                 None => self.0.push((cause, events)),
             }
         }
     }
 
-    /// The first of the causes with the most events.
+    /// Returns the cause with the most events; the first one on a tie.
     pub fn commonest(&self) -> Option<(Cause, u64)> {
         self.0.iter().rev().copied().filter(|(_, events)| *events > 0).max_by_key(|(_, events)| *events)
     }

@@ -1,4 +1,4 @@
-//! Which members were down together in a run. Spares, and nodes that have left or were replaced, are not members.
+//! Tracks which members were down simultaneously. Spares, and nodes that have left or were replaced, are not members.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::scenario::name_table::NameTable;
 /// A failure domain: a set of nodes that can fail together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Domain {
-    /// Its region and its name.
+    /// A rack, identified by its region and its name.
     Rack(String, String),
     Region(String),
     Cluster,
@@ -23,7 +23,7 @@ pub(super) enum Domain {
 /// Which members were down at the same time, in one run or in several.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Downtime {
-    /// The most members that were crashed or paused at the same time.
+    /// The maximum number of members that were crashed or paused at the same time.
     pub most: usize,
     /// Whether all members of a domain were ever down together.
     pub(super) domains: BTreeMap<Domain, bool>,
@@ -41,7 +41,7 @@ enum Change {
 
 impl Downtime {
     pub fn from_run(name_table: &NameTable, config: &RunConfig, end: &RunEnd) -> Downtime {
-        let mut downs = Downtime::default();
+        let mut downtime = Downtime::default();
         // Per node: whether it is a member, and how many faults stop it. Per domain: how many members it has, and how
         // many of them are down.
         let mut nodes: BTreeMap<NodeId, (bool, u32)> = BTreeMap::new();
@@ -58,13 +58,13 @@ impl Downtime {
                 let (members, down) = counts.entry(domain.clone()).or_default();
                 *members = *members + usize::from(*is_member) - before.0;
                 *down = *down + usize::from(*is_member && *faults > 0) - before.1;
-                downs.most = downs.most.max(*down);
+                downtime.most = downtime.most.max(*down);
                 if *members > 0 {
-                    *downs.domains.entry(domain).or_default() |= down == members;
+                    *downtime.domains.entry(domain).or_default() |= down == members;
                 }
             }
         }
-        downs
+        downtime
     }
 
     pub fn add(&mut self, other: &Downtime) {
@@ -75,8 +75,8 @@ impl Downtime {
     }
 }
 
-/// The failure domains that contain a node. A region's only rack and a cluster's only region do not count. Replacement
-/// nodes that `failures` adds belong only to the cluster.
+/// Returns the failure domains that contain a node. A region's only rack and a cluster's only region do not count.
+/// Replacement nodes that `failures` adds belong only to the cluster.
 fn domains_of(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = Domain> {
     let info = name_table.nodes.get(node.index());
     let rack = if name_table.racks.len() > name_table.regions.len() { info } else { None };
@@ -85,20 +85,20 @@ fn domains_of(name_table: &NameTable, node: NodeId) -> impl Iterator<Item = Doma
     [rack, region.map(|node| Domain::Region(node.region.clone())), Some(Domain::Cluster)].into_iter().flatten()
 }
 
-/// All changes of the nodes' states in a run, in order of time.
+/// Returns all node state changes in a run, in time order.
 fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     let mut changes: Vec<_> =
         config.ring.initial_members.iter().map(|&node| (SimTime::ZERO, Change::Joins, node)).collect();
-    for (at, step) in end.moves.iter().filter_map(|result| Some((result.to?, result.step))) {
+    for (time, step) in end.moves.iter().filter_map(|result| Some((result.to?, result.step))) {
         let Action::Admin { command, .. } = config.steps[step as usize].action else { continue };
         match command {
-            Admin::Join(node) => changes.push((at, Change::Joins, node)),
-            Admin::Leave(node) => changes.push((at, Change::Leaves, node)),
-            Admin::Replace { old, new } => changes.extend([(at, Change::Leaves, old), (at, Change::Joins, new)]),
+            Admin::Join(node) => changes.push((time, Change::Joins, node)),
+            Admin::Leave(node) => changes.push((time, Change::Leaves, node)),
+            Admin::Replace { old, new } => changes.extend([(time, Change::Leaves, old), (time, Change::Joins, new)]),
         }
     }
     let restarts = config.steps.iter().filter_map(|step| match (&step.action, &step.when) {
-        (Action::Restart(nodes), When::At(at)) => Some((*at, nodes)),
+        (Action::Restart(nodes), When::At(time)) => Some((*time, nodes)),
         _ => None,
     });
     let restarts: Vec<(SimTime, &Vec<NodeId>)> = restarts.collect();
@@ -107,9 +107,9 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
         if result.to != Some(result.from) {
             for &node in fault.nodes() {
                 // A crash of several nodes lasts until the last of them has restarted.
-                let later = restarts.iter().filter(|(at, nodes)| *at > result.from && nodes.contains(&node));
+                let later = restarts.iter().filter(|(time, nodes)| *time > result.from && nodes.contains(&node));
                 let restarted =
-                    if matches!(fault, Fault::Crash { .. }) { later.map(|(at, _)| *at).min() } else { None };
+                    if matches!(fault, Fault::Crash { .. }) { later.map(|(time, _)| *time).min() } else { None };
                 changes.push((result.from, Change::Stops, node));
                 changes.extend(restarted.into_iter().chain(result.to).min().map(|to| (to, Change::Returns, node)));
             }

@@ -1,8 +1,8 @@
-//! Shows by experiment what removes a harm: the seeds with the most of it run again without faults, and without each
-//! weakness of the configuration. If no record gives the cause, they also run without each kind of fault.
+//! Finds the cause of a harm by experiment. The most affected seeds are rerun without faults, and without each
+//! weakness of the configuration. If no cause was recorded, they are also rerun without each kind of fault.
 //!
-//! Any change shifts the timing of a run, and a rare harm may vanish for that reason alone. So a control runs the same
-//! faults with other draws for clients and delays, and a candidate counts only if the harm recurs in the control.
+//! Any change shifts a run's timing, and a rare harm may vanish for that reason alone. A control run therefore repeats
+//! the faults with different randomness for clients and delays, and a candidate counts only if the harm recurs there.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,11 +27,11 @@ use crate::scenario::sweep::describe;
 /// The budget of runs for experiments. It is raised to the check's own number of runs if that is larger.
 const RUNS: u64 = 50;
 
-/// A harm is tested on three seeds, or on up to five if the seeds have fewer than [`EVENTS`] occurrences in total.
+/// A harm is tested on three seeds, or on up to five if the seeds have fewer than [`MIN_EVENTS`] occurrences in total.
 const SEEDS: (usize, usize) = (3, 5);
 const EVENTS: u64 = 16;
 
-/// How a run differs from that of the check.
+/// How a trial differs from the check's original run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Variation {
     Set(Overrides),
@@ -53,7 +53,7 @@ pub(crate) struct Trial {
 /// Simulates trials in parallel. The second argument is the number of trials already run, and the third is the budget.
 pub(crate) type RunTrials<'a> = dyn Fn(&[Trial], u64, u64) -> Vec<Option<Amounts>> + 'a;
 
-/// The budget does not cover an experiment.
+/// The error for an experiment that would exceed the budget.
 struct OverBudget;
 
 /// A cache of the trials so far. A trial measures all harms, so different harms can share it.
@@ -63,28 +63,28 @@ struct Experiments<'a> {
     budget: u64,
 }
 
-/// A harm under test.
+/// The state of the search for one harm's cause.
 struct HarmUnderTest<'a> {
     harm: &'a mut CheckHarm,
     setting: &'a Setting,
     /// The runs to repeat, the most harmed first.
     runs: Vec<&'a HarmedRun>,
     is_open: bool,
-    /// The kind of fault that the harm needs, in words.
+    /// A description of the kind of fault that the harm requires.
     fault: Option<String>,
 }
 
 impl Check<'_> {
-    /// The harms of a trial; `None` if its changes make the scenario invalid, or the run fails.
+    /// Runs a trial and returns its harms, or `None` if its changes make the scenario invalid or the run fails.
     pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<Amounts> {
-        let changes = if let Variation::Set(set) = &trial.variation { &set[..] } else { &[] };
+        let changes = if let Variation::Set(overrides) = &trial.variation { &overrides[..] } else { &[] };
         let changed;
         let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
             let loaded = &self.campaign.loaded;
             let setting = loaded.settings.iter().find(|setting| labels(&setting.values) == trial.setting)?;
             (loaded, setting, self.swarm.redrawn(&setting.spec, trial.seed))
         } else {
-            // The axes are applied first, since they would overrule the changes of the experiment.
+            // Apply the axes first, since they would otherwise overwrite the experiment's changes.
             let (_, draft) =
                 self.swarm.draft(trial.seed).ok()?.combinations().find(|(labels, _)| *labels == trial.setting)?;
             changed = draft.with_overrides(changes).ok()?.understand().ok()?;
@@ -107,7 +107,7 @@ impl Check<'_> {
         Amounts::from_run(&spec, &config, &simulate(&config, setting.number, &checks).ok()?)
     }
 
-    /// Looks for the causes of each kind of harm in its worst setting. Returns the number of runs that this took.
+    /// Searches for the causes of each kind of harm in its worst setting. Returns the number of runs used.
     pub(crate) fn explain(&self, seeds: &Seeds, harms: &mut [CheckHarm], run: &RunTrials<'_>) -> u64 {
         let mut experiments = Experiments { run, results: BTreeMap::new(), budget: RUNS.max(seeds.runs) };
         let mut cases = self.cases(seeds, harms);
@@ -116,14 +116,14 @@ impl Check<'_> {
             let _ = experiments.without_faults(case);
         }
         for case in cases.iter_mut().filter(|case| case.needs_faults()) {
-            // A record of timestamps does not say whether a skew has put them out of order.
+            // A recorded cause that involves timestamps does not show whether clock skew reordered them.
             let has_skew = case.runs.iter().any(|run| run.faults.contains(&FaultKind::Skew));
             if !case.harm.has_recorded_cause || has_skew {
                 case.fault = experiments.responsible_fault(case).ok().flatten();
             }
         }
 
-        let is_reached = |mark| seeds.marks.get(&mark).is_some_and(|(runs, _)| *runs > 0);
+        let is_reached = |point| seeds.marks.get(&point).is_some_and(|(runs, _)| *runs > 0);
         let weaknesses =
             |case: &HarmUnderTest<'_>| candidates::in_configuration(case.harm.kind, &case.setting.spec, &is_reached);
         experiments.search(&mut cases, &|experiments, case| experiments.best(case, weaknesses(case)));
@@ -140,20 +140,20 @@ impl Check<'_> {
         experiments.results.len() as u64
     }
 
-    /// The harms without a recorded cause come first.
+    /// Selects the worst setting and runs for each kind of harm. Harms without a recorded cause come first.
     fn cases<'a>(&'a self, seeds: &'a Seeds, harms: &'a mut [CheckHarm]) -> Vec<HarmUnderTest<'a>> {
         let mut cases: Vec<HarmUnderTest<'a>> = Vec::new();
         let mut worst: Vec<&mut CheckHarm> = (harms.chunk_by_mut(|left, right| left.kind == right.kind))
-            .filter_map(|of_kind| of_kind.iter_mut().rev().max_by_key(|harm| harm.severity()))
+            .filter_map(|same_kind| same_kind.iter_mut().rev().max_by_key(|harm| harm.severity()))
             .collect();
         sort::by_key(&mut worst, |harm| harm.has_recorded_cause);
         for harm in worst {
             let mut settings = self.campaign.loaded.settings.iter();
             let Some(setting) = settings.find(|setting| describe(&setting.values) == harm.setting) else { continue };
             let Some(survey) = &seeds.survey else { continue };
-            let is_taken =
-                |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|known| known.seed == run.seed);
-            let runs = worst_runs(survey.harmed_runs(setting.number), harm.kind, &is_taken);
+            let is_already_repeated =
+                |run: &HarmedRun| cases.iter().flat_map(|case| &case.runs).any(|other| other.seed == run.seed);
+            let runs = worst_runs(survey.harmed_runs(setting.number), harm.kind, &is_already_repeated);
             if !runs.is_empty() {
                 cases.push(HarmUnderTest { harm, setting, runs, is_open: true, fault: None });
             }
@@ -165,13 +165,13 @@ impl Check<'_> {
 /// Picks the runs with the most harm to repeat. A seed that another harm already repeats is cheaper, so its events
 /// count double.
 fn worst_runs<'a>(
-    all: &'a [HarmedRun],
+    harmed_runs: &'a [HarmedRun],
     kind: CheckHarmKind,
-    is_taken: &dyn Fn(&HarmedRun) -> bool,
+    is_already_repeated: &dyn Fn(&HarmedRun) -> bool,
 ) -> Vec<&'a HarmedRun> {
     let events = |run: &HarmedRun| run.amounts.of_kind(kind).events;
-    let mut runs: Vec<&HarmedRun> = all.iter().filter(|run| events(run) > 0).collect();
-    sort::by_key(&mut runs, |run| u64::MAX - (events(run) << u32::from(is_taken(run))));
+    let mut runs: Vec<&HarmedRun> = harmed_runs.iter().filter(|run| events(run) > 0).collect();
+    sort::by_key(&mut runs, |run| u64::MAX - (events(run) << u32::from(is_already_repeated(run))));
     runs.truncate(SEEDS.1);
     while runs.len() > SEEDS.0
         && runs[..runs.len() - 1].iter().map(|run| events(run) / run.sample).sum::<u64>() >= EVENTS
@@ -213,8 +213,8 @@ impl HarmUnderTest<'_> {
         self.runs.iter().map(|run| run.amounts.of_kind(self.harm.kind)).sum()
     }
 
-    /// Whether a harm has fallen to less than a quarter. One simulated event is added to `to`, so `from` needs at least
-    /// four. If nothing had changed, four events would all fall into the same run in one of 16 cases.
+    /// Returns whether a harm has fallen to less than a quarter. One simulated event is added to `to`, so `from` needs
+    /// at least four. If nothing had changed, four events would all fall into the same run in one of 16 cases.
     fn has_fallen(&self, from: u64, to: u64) -> bool {
         4 * (to + self.runs[0].sample) <= from
     }
@@ -223,10 +223,10 @@ impl HarmUnderTest<'_> {
         Trial { seed: run.seed, setting: labels(&self.setting.values), variation }
     }
 
-    /// Whether a run without faults has less than a quarter of the harm.
+    /// Returns whether a run without faults has, on average, less than a quarter of the harm.
     fn needs_faults(&self) -> bool {
-        let healthy = self.harm.without_faults;
-        4 * healthy.amount.events * (self.runs.len() as u64) < self.before().events * healthy.runs
+        let fault_free = self.harm.without_faults;
+        4 * fault_free.amount.events * (self.runs.len() as u64) < self.before().events * fault_free.runs
     }
 
     /// Ends the search with the weakness that was found, or with the reason why none was.
@@ -237,7 +237,7 @@ impl HarmUnderTest<'_> {
             (Some(fault), Ok(mechanism)) => format!("{fault}: {mechanism}"),
             (Some(fault), Err(_)) => fault.clone(),
             (None, Ok(mechanism)) => mechanism.into(),
-            (None, Err(why)) => format!("not known: {why}"),
+            (None, Err(reason)) => format!("not known: {reason}"),
         };
     }
 }
@@ -246,7 +246,7 @@ impl HarmUnderTest<'_> {
 type SearchResult = Result<Option<(Candidate, u64)>, OverBudget>;
 
 impl Experiments<'_> {
-    /// The harm in each of these trials.
+    /// Returns the harm in each trial, running those that are not cached.
     fn measure(&mut self, kind: CheckHarmKind, trials: &[Trial]) -> Result<Vec<Option<Amount>>, OverBudget> {
         let new: Vec<Trial> = trials.iter().filter(|trial| !self.results.contains_key(trial)).cloned().collect();
         let done = self.results.len() as u64;
@@ -258,12 +258,12 @@ impl Experiments<'_> {
         Ok(trials.iter().map(|trial| self.results[trial].map(|amounts| amounts.of_kind(kind))).collect())
     }
 
-    /// Runs seeds again without faults, until a fault-free run has the harm or three fault-free runs do not.
+    /// Reruns seeds without faults, until a fault-free run has the harm or three fault-free runs do not.
     fn without_faults(&mut self, case: &mut HarmUnderTest<'_>) -> Result<(), OverBudget> {
         // The worst seed is tried even if the check already had three fault-free runs.
-        for (at, run) in case.runs.iter().filter(|run| run.has_faults).enumerate() {
-            let known = &case.harm.without_faults;
-            if known.amount.events > 0 || at > 0 && known.runs >= SEEDS.0 as u64 {
+        for (index, run) in case.runs.iter().filter(|run| run.has_faults).enumerate() {
+            let fault_free = &case.harm.without_faults;
+            if fault_free.amount.events > 0 || index > 0 && fault_free.runs >= SEEDS.0 as u64 {
                 break;
             }
             if let Some(amount) = self.measure(case.harm.kind, &[case.trial(run, Variation::NoFaults)])?[0] {
@@ -273,39 +273,45 @@ impl Experiments<'_> {
         Ok(())
     }
 
-    /// Names the kind of fault without which the least harm is left, if that is at most half.
+    /// Names the kind of fault whose removal leaves the least harm, if at most half remains.
     fn responsible_fault(&mut self, case: &HarmUnderTest<'_>) -> Result<Option<String>, OverBudget> {
         let kinds = BTreeSet::from_iter(case.runs.iter().flat_map(|run| run.faults.iter().copied()));
         if kinds.is_empty() || !self.recurs(case, 0)? {
             return Ok(None);
         }
         let mut best = None;
-        let mut most_left = case.before().events / 2;
+        let mut max_remaining = case.before().events / 2;
         'kinds: for &kind in &kinds {
             let events = |run: &&HarmedRun| run.amounts.of_kind(case.harm.kind).events;
-            let mut left: u64 = case.runs.iter().filter(|run| !run.faults.contains(&kind)).map(events).sum();
+            let mut remaining: u64 = case.runs.iter().filter(|run| !run.faults.contains(&kind)).map(events).sum();
             for run in case.runs.iter().filter(|run| run.faults.contains(&kind)) {
-                if left > most_left {
+                if remaining > max_remaining {
                     continue 'kinds;
                 }
                 let trial = case.trial(run, Variation::Without(kind));
-                left += self.measure(case.harm.kind, &[trial])?[0].map_or(events(run), |amount| amount.events);
+                remaining += self.measure(case.harm.kind, &[trial])?[0].map_or(events(run), |amount| amount.events);
             }
             match &mut best {
-                // Without either kind the harm is gone, so it needs both.
-                Some(words) if left == 0 && most_left == 0 => *words = format!("{words} with {}", kind.words()),
-                _ if left <= most_left => (best, most_left) = (Some(kind.words().to_string()), left),
+                // Removing either kind removes the harm, so it needs both.
+                Some(description) if remaining == 0 && max_remaining == 0 => {
+                    *description = format!("{description} with {}", kind.words())
+                }
+                _ if remaining <= max_remaining => (best, max_remaining) = (Some(kind.words().to_string()), remaining),
                 _ => {}
             }
         }
         let is_only_with_faults = case.harm.without_faults.amount.events == 0;
         Ok(match best {
-            Some(words) => Some(if most_left == 0 && is_only_with_faults { words } else { format!("mostly {words}") }),
+            Some(description) => Some(if max_remaining == 0 && is_only_with_faults {
+                description
+            } else {
+                format!("mostly {description}")
+            }),
             None => (kinds.len() > 1 && is_only_with_faults).then(|| "faults of several kinds".into()),
         })
     }
 
-    /// Takes one step of the search for each harm whose cause is still open.
+    /// Takes one search step for each harm whose cause is still unresolved.
     fn search(
         &mut self,
         cases: &mut [HarmUnderTest<'_>],
@@ -326,14 +332,15 @@ impl Experiments<'_> {
         }
     }
 
-    /// Whether both the original runs and the control runs have enough harm for `left` events to be a clear decrease.
-    fn recurs(&mut self, case: &HarmUnderTest<'_>, left: u64) -> Result<bool, OverBudget> {
+    /// Returns whether both the original and the control runs have enough harm for `remaining` events to be a clear
+    /// decrease.
+    fn recurs(&mut self, case: &HarmUnderTest<'_>, remaining: u64) -> Result<bool, OverBudget> {
         let mut events = 0;
-        if case.has_fallen(case.before().events, left) {
+        if case.has_fallen(case.before().events, remaining) {
             for run in &case.runs {
                 let amount = self.measure(case.harm.kind, &[case.trial(run, Variation::Control)])?[0];
                 events += amount.map_or(0, |amount| amount.events);
-                if case.has_fallen(events, left) {
+                if case.has_fallen(events, remaining) {
                     return Ok(true);
                 }
             }
@@ -343,30 +350,32 @@ impl Experiments<'_> {
 
     /// Finds the candidate whose removal leaves the least harm. A candidate is dropped as soon as it leaves too much.
     fn best(&mut self, case: &HarmUnderTest<'_>, candidates: Vec<Candidate>) -> SearchResult {
-        let before = case.before();
-        let mut left: Vec<(Candidate, Amount)> =
+        let baseline = case.before();
+        let mut remaining: Vec<(Candidate, Amount)> =
             candidates.into_iter().map(|candidate| (candidate, Amount::default())).collect();
         for run in &case.runs {
             let trials: Vec<_> =
-                left.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))).collect();
+                remaining.iter().map(|(candidate, _)| case.trial(run, Variation::Set(candidate.set.clone()))).collect();
             let amounts = self.measure(case.harm.kind, &trials)?;
-            let sums =
-                left.into_iter().zip(amounts).filter_map(|((candidate, sum), more)| Some((candidate, sum + more?)));
-            left = sums.filter(|(_, sum)| case.has_fallen(before.events, sum.events)).collect();
+            let sums = remaining
+                .into_iter()
+                .zip(amounts)
+                .filter_map(|((candidate, sum), amount)| Some((candidate, sum + amount?)));
+            remaining = sums.filter(|(_, sum)| case.has_fallen(baseline.events, sum.events)).collect();
         }
         // Reject a change that makes most operations fail: a failed read is never stale, but that is no fix.
-        left.retain(|(_, sum)| 2 * sum.operations >= before.operations);
-        let Some((best, sum)) = left.into_iter().min_by_key(|(_, sum)| sum.events) else { return Ok(None) };
+        remaining.retain(|(_, sum)| 2 * sum.operations >= baseline.operations);
+        let Some((best, sum)) = remaining.into_iter().min_by_key(|(_, sum)| sum.events) else { return Ok(None) };
         Ok(self.recurs(case, sum.events)?.then_some((best, sum.events)))
     }
 
     /// Removes all candidates together and, if that helps, restores each candidate whose removal is not needed.
     fn smallest_combination(&mut self, case: &HarmUnderTest<'_>, mut needed: Vec<Candidate>) -> SearchResult {
-        let all = if needed.len() > 1 { Some(Candidate::joined(&needed)) } else { None };
-        let Some(mut found) = self.best(case, all.into_iter().collect())? else { return Ok(None) };
-        for at in (0..needed.len()).rev() {
+        let combined = if needed.len() > 1 { Some(Candidate::joined(&needed)) } else { None };
+        let Some(mut found) = self.best(case, combined.into_iter().collect())? else { return Ok(None) };
+        for index in (0..needed.len()).rev() {
             let mut others = needed.clone();
-            others.remove(at);
+            others.remove(index);
             if let Some(fewer) = self.best(case, vec![Candidate::joined(&others)])? {
                 found = fewer;
                 needed = others;

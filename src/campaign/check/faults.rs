@@ -1,4 +1,4 @@
-//! The faults that the runs of a check tried, and those that no run tried and about which the check says nothing.
+//! Tracks which faults the runs of a check tried, and which were never tried and so are not covered by its verdict.
 //!
 //! A fault counts as tried only if it could have had an effect.
 
@@ -15,10 +15,10 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::scenario::swarm::{FaultKind, Remedy, Swarm};
 
-/// The faults of one run or of many.
+/// The faults tried in one or more runs.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct TriedFaults {
-    /// The runs that tried each kind.
+    /// The number of runs that tried each kind.
     pub runs: BTreeMap<FaultKind, u64>,
     /// The kinds that occurred, with or without an effect.
     occurred: BTreeSet<FaultKind>,
@@ -28,12 +28,12 @@ pub(crate) struct TriedFaults {
     /// The total time under load. `faulty_ms` is the part of that time in which some fault was active.
     load_ms: f64,
     faulty_ms: f64,
-    /// How long the failure detector takes, and whether a cut has lasted longer.
+    /// The failure detector's detection time, and whether a network partition lasted at least that long.
     detection: Span,
     has_noticed_cut: bool,
 }
 
-/// A group of clients with its `start` and `stop`.
+/// A client group with its `start` and `stop`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct ActivePeriod {
     group: String,
@@ -41,7 +41,7 @@ struct ActivePeriod {
     stop: Option<Span>,
 }
 
-/// Faults that no run tried.
+/// A class of faults that no run tried.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct UntriedFault {
     pub key: String,
@@ -49,7 +49,7 @@ pub(crate) struct UntriedFault {
     pub remedy: Remedy,
 }
 
-/// The fault of the step behind a result.
+/// Returns the fault of the step that produced `result`.
 pub(super) fn fault_of<'a>(config: &'a RunConfig, result: &FaultResult) -> Option<&'a Fault> {
     match &config.steps[result.step as usize].action {
         Action::Fault(fault) => Some(fault),
@@ -57,7 +57,7 @@ pub(super) fn fault_of<'a>(config: &'a RunConfig, result: &FaultResult) -> Optio
     }
 }
 
-/// Whether a step is a fault or changes the members. A change of the load belongs to the workload.
+/// Returns whether a step is a fault or a membership change. A load change counts as workload instead.
 pub(super) fn is_fault(action: &Action) -> bool {
     action.disturbs() && !matches!(action, Action::Fault(Fault::Load(_)))
 }
@@ -84,19 +84,21 @@ impl TriedFaults {
         let periods = spec.clients.iter().filter(|group| group.start > spec.warmup || group.stop.is_some());
         let periods =
             periods.map(|group| ActivePeriod { group: group.name.to_string(), start: group.start, stop: group.stop });
-        let met = |period: &ActivePeriod| {
+        let exposure = |period: &ActivePeriod| {
             tried.iter().filter(|(kind, fault)| period.meets(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
-        let detection = crate::scenario::effects::detection_time(config.node.detector);
-        let lasts = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
+        let detection_time = crate::scenario::effects::detection_time(config.node.detector);
+        let duration = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
-            detection,
-            has_noticed_cut: tried.iter().any(|(kind, fault)| *kind == FaultKind::Cut && lasts(fault) >= detection),
+            detection: detection_time,
+            has_noticed_cut: tried
+                .iter()
+                .any(|(kind, fault)| *kind == FaultKind::Cut && duration(fault) >= detection_time),
             runs: kinds.into_iter().map(|kind| (kind, 1)).collect(),
             occurred,
             downs: Downtime::from_run(&NameTable::of(spec), config, end),
-            by_active_period: periods.map(|period| (period.clone(), met(&period))).collect(),
+            by_active_period: periods.map(|period| (period.clone(), exposure(&period))).collect(),
             load_ms: load_ends.as_ms(),
             faulty_ms: time_under_faults(tried.iter().map(|(_, fault)| *fault), load_ends).as_ms(),
         }
@@ -106,7 +108,7 @@ impl TriedFaults {
         self.runs.contains_key(&kind)
     }
 
-    /// Whether faults occurred, but none could have had an effect.
+    /// Returns whether faults occurred, but none could have had an effect.
     pub fn all_had_no_effect(&self) -> bool {
         self.runs.is_empty() && !self.occurred.is_empty()
     }
@@ -126,42 +128,44 @@ impl TriedFaults {
         self.faulty_ms += other.faulty_ms;
     }
 
-    /// The share of the time under load in which some fault lasted, if any did.
+    /// Returns the fraction of the time under load in which some fault was active, if any was.
     pub fn faulty_share(&self) -> Option<f64> {
         (self.faulty_ms > 0.0).then(|| self.faulty_ms / self.load_ms)
     }
 
     pub fn untried(&self, swarm: &Swarm<'_>) -> Vec<UntriedFault> {
-        let untried = |key: &str, words: &str, remedy| UntriedFault { key: key.into(), words: words.into(), remedy };
-        let mut all = Vec::new();
-        for (period, met) in &self.by_active_period {
-            let missed = self.runs.keys().filter(|kind| !met.contains(kind) && **kind != FaultKind::MembershipChange);
+        let untried =
+            |key: &str, description: &str, remedy| UntriedFault { key: key.into(), words: description.into(), remedy };
+        let mut faults = Vec::new();
+        for (period, exposed_to) in &self.by_active_period {
+            let missed =
+                self.runs.keys().filter(|kind| !exposed_to.contains(kind) && **kind != FaultKind::MembershipChange);
             let missed: Vec<&str> = missed.map(|kind| kind.words()).collect();
             if !missed.is_empty() {
-                let words = format!("{} while `{}` runs", missed.join(", "), period.group);
-                all.push(untried(
+                let description = format!("{} while `{}` runs", missed.join(", "), period.group);
+                faults.push(untried(
                     &format!("clients.{}", period.group),
-                    &words,
+                    &description,
                     swarm.remedy_for_time(period.start, period.stop),
                 ));
             }
         }
         for kind in FaultKind::ALL.into_iter().filter(|kind| !self.has(*kind)) {
             let remedy = if self.occurred.contains(&kind) { Remedy::NoEffect(kind) } else { swarm.remedy(kind) };
-            all.push(untried(kind.key(), kind.words(), remedy));
+            faults.push(untried(kind.key(), kind.words(), remedy));
         }
         if self.has(FaultKind::Cut) && !self.has_noticed_cut {
-            let words = format!("cuts that outlast the failure detector ({})", span(self.detection));
-            all.push(untried("long_cut", &words, swarm.remedy_for_long_cut(self.detection)));
+            let description = format!("cuts that outlast the failure detector ({})", span(self.detection));
+            faults.push(untried("long_cut", &description, swarm.remedy_for_long_cut(self.detection)));
         }
-        let spared = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);
-        all.extend(spared.map(|(domain, _)| match domain {
+        let never_down = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);
+        faults.extend(never_down.map(|(domain, _)| match domain {
             Domain::Rack(..) => untried("rack", "each whole rack", Remedy::Drill("rack-down")),
             Domain::Region(_) => untried("region", "each whole region", Remedy::Drill("region-down")),
             Domain::Cluster => untried("outage", "all nodes together", swarm.remedy_for_outage()),
         }));
-        all.dedup();
-        all
+        faults.dedup();
+        faults
     }
 }
 
@@ -172,8 +176,8 @@ impl ActivePeriod {
     }
 }
 
-/// Whether a fault could have harmed clients. `work_ends` is when the last operation ended. Hits alone are not enough,
-/// since most faults hit gossip messages.
+/// Returns whether a fault could have harmed clients. `work_ends` is when the last operation ended. Hits alone are not
+/// enough, since most faults hit gossip messages.
 fn could_harm(
     kind: FaultKind,
     fault: &Fault,
@@ -189,7 +193,7 @@ fn could_harm(
             // Clients that know of an outage send nothing, so it can fail operations without a hit.
             let has_effect = result.hits > 0 || fault.is_outage() && measured.failures_during(result) > 0;
             let is_client_visible = has_effect && (result.from < work_ends || result.to.is_none());
-            // A node that is down until the end may have had no chance to serve anybody.
+            // A node that is down until the end may have had no chance to serve any request.
             let matters = fault.nodes().is_empty()
                 || fault.nodes().iter().any(|node| is_node_used(end, node))
                 || result.to.is_none();
@@ -203,7 +207,7 @@ fn is_node_used(end: &RunEnd, node: &NodeId) -> bool {
     stats.reads + stats.writes + stats.gets_coordinated + stats.puts_coordinated + end.stored_keys[node.index()] > 0
 }
 
-/// The total time before `until` in which any fault was active. `faults` must be sorted by start time.
+/// Returns the total time before `until` in which any fault was active. `faults` must be sorted by start time.
 fn time_under_faults<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: SimTime) -> Span {
     let mut total = Span::ZERO;
     let mut counted_to = SimTime::ZERO;

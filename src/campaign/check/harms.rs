@@ -1,7 +1,7 @@
-//! What went wrong for clients in the runs of a check, whether or not anything asserts that it must not.
+//! Totals the harms that clients suffered in the runs of a check, whether or not any expectation forbids them.
 //!
-//! A weak configuration guarantees little, so few of its properties are asserted and all of them pass. Its harms are
-//! therefore counted from the metrics.
+//! A weak configuration guarantees little, so few properties are asserted and all of them pass. Harms are therefore
+//! counted from the metrics.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,14 @@ use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::LossCause;
 use crate::scenario::swarm::FaultKind;
 
-/// One kind of harm that the runs of one setting had.
+/// One kind of harm that occurred in the runs of one setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[doc(alias = "CheckAnomaly")]
 pub struct CheckHarm {
     /// The kind of harm.
     pub kind: CheckHarmKind,
-    /// The setting in words; empty if there is only one.
+    /// A description of the setting; empty if there is only one.
     pub setting: String,
     /// The number of runs in which the harm occurred.
     pub runs_with: u64,
@@ -30,8 +31,8 @@ pub struct CheckHarm {
     pub total: u64,
     /// The number of operations that could have suffered the harm; `None` if the harm does not apply to operations.
     pub operations: Option<u64>,
-    /// The cause in words: the mechanism that was recorded, or else the kind of fault and the mechanism that experiments
-    /// have shown. If neither was found, it begins with "not known".
+    /// A description of the cause: the recorded mechanism, or else the kind of fault and the mechanism found by
+    /// experiments. If neither was found, it begins with "not known".
     pub cause: String,
     /// The first seed in which the harm occurred.
     pub seed: u64,
@@ -45,23 +46,23 @@ pub struct CheckHarm {
 }
 
 impl CheckHarm {
-    /// The overrides, as `--set` takes them, that removed more than three quarters of the harm in its worst seeds.
+    /// Returns the `--set` overrides that removed more than three quarters of the harm in its worst seeds.
     pub fn gone_with(&self) -> Option<&[(String, String)]> {
         self.fix.as_ref().map(|fix| &fix.set[..])
     }
 
-    /// Whether the harm occurred in a run without faults; `None` if there was no such run.
+    /// Returns whether the harm occurred in a run without faults, or `None` if there was no such run.
     pub fn occurs_without_faults(&self) -> Option<bool> {
         if self.without_faults.runs > 0 { Some(self.without_faults.amount.events > 0) } else { None }
     }
 
-    /// The sort key that ranks settings with the same kind of harm.
+    /// Returns the sort key that ranks settings with the same kind of harm.
     pub(crate) fn severity(&self) -> (u64, u64) {
         (self.runs_with, self.total)
     }
 }
 
-/// A change that has removed a harm, with the events that some runs had before and after it.
+/// Overrides that removed a harm, with its event counts in some runs before and after.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Fix {
     pub set: Overrides,
@@ -70,7 +71,7 @@ pub(crate) struct Fix {
     pub after: u64,
 }
 
-/// A harm in the runs that had no fault.
+/// The totals of one harm in the runs without faults.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct WithoutFaults {
     pub runs: u64,
@@ -93,12 +94,12 @@ struct Tally {
     causes: Causes,
 }
 
-/// What experiments need to know of a run that had some harm.
+/// The data that experiments need about a run with some harm.
 #[derive(Clone, Debug)]
 pub(super) struct HarmedRun {
     pub seed: u64,
     pub amounts: Amounts,
-    /// The number of real events that each simulated event stands for.
+    /// The number of real events that each simulated event represents.
     pub sample: u64,
     pub has_faults: bool,
     /// The kinds of fault that the run tried.
@@ -143,37 +144,38 @@ impl Harms {
             harms.tallies.insert(kind, tally);
         }
         if amounts.0.iter().any(|amount| amount.events > 0) {
-            let sample = run.measured.sample();
+            let sample_factor = run.measured.sample();
             let faults = faults.runs.keys().copied().collect();
-            harms.harmed.push(HarmedRun { seed, amounts, sample, has_faults, faults });
+            harms.harmed.push(HarmedRun { seed, amounts, sample: sample_factor, has_faults, faults });
         }
         harms
     }
 
-    /// Adds later runs of the same setting.
+    /// Merges in later runs of the same setting.
     pub fn add(&mut self, other: &Harms) {
         self.setting.clone_from(&other.setting);
         self.runs += other.runs;
         self.unsettled_runs += other.unsettled_runs;
         self.harmed.extend_from_slice(&other.harmed);
-        for (kind, more) in &other.tallies {
+        for (kind, other_tally) in &other.tallies {
             let tally = self.tallies.entry(*kind).or_default();
-            tally.runs_with += more.runs_with;
-            tally.amount = tally.amount + more.amount;
-            tally.without_faults.add(more.without_faults.runs, more.without_faults.amount);
-            tally.first_seed = tally.first_seed.or(more.first_seed);
-            tally.causes.add(&more.causes);
+            tally.runs_with += other_tally.runs_with;
+            tally.amount = tally.amount + other_tally.amount;
+            tally.without_faults.add(other_tally.without_faults.runs, other_tally.without_faults.amount);
+            tally.first_seed = tally.first_seed.or(other_tally.first_seed);
+            tally.causes.add(&other_tally.causes);
         }
     }
 
-    /// Whether some run had anything that this harm could have happened to.
+    /// Returns whether some run could have shown this harm.
     pub fn has_tested(&self, kind: CheckHarmKind) -> bool {
         self.tallies.contains_key(&kind)
     }
 
-    /// The harms that occurred, with their recorded causes only. `command` gives the shell command that repeats a seed.
+    /// Returns the harms that occurred, with only their recorded causes. `command` gives the command that repeats a
+    /// seed.
     pub fn seen(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
-        let seen = self.tallies.iter().filter_map(|(&kind, tally)| {
+        let observed = self.tallies.iter().filter_map(|(&kind, tally)| {
             let seed = tally.first_seed?;
             let cause = tally.recorded_cause();
             Some(CheckHarm {
@@ -192,20 +194,22 @@ impl Harms {
                 without_faults: tally.without_faults,
             })
         });
-        seen.collect()
+        observed.collect()
     }
 }
 
 impl Tally {
     fn recorded_cause(&self) -> Option<String> {
         let (cause, events) = self.causes.commonest()?;
-        let all = self.amount.events;
-        let words = cause.words()?;
-        Some(match events as f64 / all as f64 {
-            1.0.. => words.into(),
-            part if cause == Cause::Loss(LossCause::Unexplained) => format!("for {}, {words}", precise_percent(part)),
-            0.95.. => format!("nearly all because {words}"),
-            part => format!("{} because {words}", precise_percent(part)),
+        let total = self.amount.events;
+        let description = cause.words()?;
+        Some(match events as f64 / total as f64 {
+            1.0.. => description.into(),
+            fraction if cause == Cause::Loss(LossCause::Unexplained) => {
+                format!("for {}, {description}", precise_percent(fraction))
+            }
+            0.95.. => format!("nearly all because {description}"),
+            fraction => format!("{} because {description}", precise_percent(fraction)),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Checks a scenario with many seeds, and reports in how many runs each property held, which seeds violated it, and
 //! which coverage points were never reached.
 //!
-//! Each seed is judged separately and only a summary is kept, to save memory. Seeds are added up in order, so the
+//! Each seed is evaluated separately and only a summary is kept, to save memory. Seeds are accumulated in order, so the
 //! result does not depend on how many were simulated in parallel.
 
 mod amounts;
@@ -43,7 +43,7 @@ pub use totals::{Outcome, Row, Seeds};
 
 pub(crate) const ADDED_FAULTS: &str = "the scenario has no faults, so random ones are added; --as-is runs it unchanged";
 
-/// The seeds that are checked unless others are asked for.
+/// The default range of seeds.
 pub const SEEDS: (u64, u64) = (1, 1_000);
 
 /// The number of seeds with which the built-in profile must reach every coverage point.
@@ -55,23 +55,24 @@ const BATCH: usize = 64;
 /// Simulates one run, given its configuration and setting number. Returns the failure message if the simulator fails.
 pub(crate) type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
 
-/// Applies a judging function to a batch of seeds in parallel, and returns the results in the order of the seeds.
+/// Applies a checking function to a batch of seeds in parallel, and returns the results in seed order.
 pub type Together<'a> = dyn Fn(&[u64], &(dyn Fn(u64) -> Result<Vec<SeedResult>, String> + Sync)) -> Vec<Result<Vec<SeedResult>, String>>
     + 'a;
 
-/// A scenario whose seeds are checked.
+/// A scenario to be checked with many seeds.
 pub struct Check<'a> {
     swarm: Swarm<'a>,
-    /// The campaign of the first seed. Its expectations are the ones that are judged over several seeds.
+    /// The campaign of the first seed, whose expectations are the ones evaluated across seeds.
     pub campaign: Campaign,
     /// Caveats to show with the result.
     pub notices: Vec<String>,
     questions: Questions,
-    /// The failing seeds so far, less the passing ones. It decides only which run of a seed is tried first.
+    /// The number of failing seeds minus passing seeds so far. It only decides whether a seed is first run with the
+    /// audit.
     lead_of_failures: AtomicI64,
 }
 
-/// What the runs of a campaign are asked, whatever their seed.
+/// The checks that a campaign's runs evaluate, independent of the seed.
 struct Questions {
     with_audit: Arc<Checks>,
     without_audit: Arc<Checks>,
@@ -101,18 +102,19 @@ impl Questions {
 }
 
 impl<'a> Check<'a> {
-    /// Plans the seeds from the first to the last; `loaded` is the scenario of the first.
+    /// Plans a check of an inclusive range of seeds. `loaded` is the scenario of the first seed.
     ///
     /// # Errors
-    /// An expectation that this build cannot ask, or more than [`MAX_RUNS`](super::MAX_RUNS) runs.
+    /// Fails if this build cannot evaluate an expectation, or there would be more than [`MAX_RUNS`](super::MAX_RUNS)
+    /// runs.
     pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
-        // The notices of the built-in profile are about the random setting of the first seed.
-        let of_scenario = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.typed_notices() };
-        // The report has these among what was not judged.
-        let is_left_out = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
+        // The built-in profile's notices would describe only the random setting of the first seed.
+        let scenario_notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.typed_notices() };
+        // The report already lists these among the omissions.
+        let is_omission = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
         let mut notices: Vec<_> =
-            of_scenario.into_iter().filter(|notice| !is_left_out(notice)).map(|notice| notice.text).collect();
+            scenario_notices.into_iter().filter(|notice| !is_omission(notice)).map(|notice| notice.text).collect();
         notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
             notices.push(ADDED_FAULTS.into());
@@ -126,25 +128,25 @@ impl<'a> Check<'a> {
         Ok(Check { swarm, questions: Questions::of(&campaign), campaign, notices, lead_of_failures: AtomicI64::new(0) })
     }
 
-    /// Simulates and judges the seeds in order. After each seed, `each` receives the totals and whether the seed
+    /// Simulates and checks the seeds in order. After each seed, `on_seed` receives the totals and whether the seed
     /// failed, and returns whether to continue.
     ///
     /// # Errors
-    /// A seed's scenario cannot be turned into a run.
+    /// Fails if a seed's scenario cannot be turned into a run.
     pub(crate) fn judge_seeds(
         &self,
         simulate: &Simulator<'_>,
-        together: &Together<'_>,
-        each: &mut dyn FnMut(&Seeds, bool) -> bool,
+        run_batch: &Together<'_>,
+        on_seed: &mut dyn FnMut(&Seeds, bool) -> bool,
     ) -> Result<Seeds, String> {
         let (first, last) = self.campaign.seeds;
         let mut seeds = Seeds::default();
-        let mut left = first..=last;
-        while !left.is_empty() {
-            let batch: Vec<u64> = left.by_ref().take(BATCH).collect();
-            for runs in together(&batch, &|seed| Ok(self.seen(seed, simulate)?)) {
-                let is_broken = seeds.add(runs?);
-                if !each(&seeds, is_broken) {
+        let mut remaining = first..=last;
+        while !remaining.is_empty() {
+            let batch: Vec<u64> = remaining.by_ref().take(BATCH).collect();
+            for runs in run_batch(&batch, &|seed| Ok(self.seen(seed, simulate)?)) {
+                let has_violations = seeds.add(runs?);
+                if !on_seed(&seeds, has_violations) {
                     return Ok(seeds);
                 }
             }
@@ -152,19 +154,20 @@ impl<'a> Check<'a> {
         Ok(seeds)
     }
 
-    /// Runs and judges one seed in each setting.
+    /// Runs and checks one seed in each setting.
     pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
-        let is_asked_for =
+        let is_requested =
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
         let is_audited =
-            self.swarm.is_built_in() || is_asked_for || audit::is_scheduled(seed - self.campaign.seeds.0 + 1);
+            self.swarm.is_built_in() || is_requested || audit::is_scheduled(seed - self.campaign.seeds.0 + 1);
         let runs = if is_audited { self.judge(seed, simulate, true)? } else { self.audit_if_failing(seed, simulate)? };
         self.lead_of_failures.fetch_add(if has_failed(&runs) { 1 } else { -1 }, Ordering::Relaxed);
         Ok(runs)
     }
 
-    /// The runs of a seed without the audit if they pass, and otherwise with it, since it tells whether a failure is the
-    /// simulator's fault. Where most seeds fail, the audit comes first, and mostly makes the other runs needless.
+    /// Returns a seed's unaudited runs if they pass, and otherwise its audited runs, since the audit shows whether a
+    /// failure is a simulator bug. If most seeds fail, the audited runs go first, which usually makes the others
+    /// unnecessary.
     fn audit_if_failing(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let mut audited = None;
         if self.lead_of_failures.load(Ordering::Relaxed) > 0 {
@@ -178,31 +181,31 @@ impl<'a> Check<'a> {
         if has_failed(&runs) { audited.map_or_else(|| self.judge(seed, simulate, true), Ok) } else { Ok(runs) }
     }
 
-    /// The number of expectations that the user has written and the check judges.
+    /// Returns the number of user-written expectations that the check evaluates.
     pub(crate) fn own_expectation_count(&self) -> usize {
         let judged = self.campaign.expectations.iter().filter(|expectation| !super::nines::is_about_nines(expectation));
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
     fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
-        let of_seed = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
-        let redrawn;
-        let (campaign, questions) = if self.swarm.decodes_each_seed() {
-            let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
-            let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
+        let seed_error = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
+        let per_seed;
+        let (campaign, run_checks) = if self.swarm.decodes_each_seed() {
+            let loaded = self.swarm.loaded(seed).map_err(|errors| seed_error(errors.to_string()))?;
+            let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(seed_error)?;
             campaign.precomputed = Arc::clone(&self.campaign.precomputed);
-            redrawn = (Questions::of(&campaign), campaign);
-            (&redrawn.1, &redrawn.0)
+            per_seed = (Questions::of(&campaign), campaign);
+            (&per_seed.1, &per_seed.0)
         } else {
             (&self.campaign, &self.questions)
         };
-        let checks = if is_audited { &questions.with_audit } else { &questions.without_audit };
+        let checks = if is_audited { &run_checks.with_audit } else { &run_checks.without_audit };
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
-        for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&questions.guaranteed) {
-            let (config, _) = campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).map_err(of_seed)?;
+        for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&run_checks.guaranteed) {
+            let (config, _) = campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).map_err(seed_error)?;
             let mut outcome = simulate(&config, setting.number, checks);
-            // All numbers of all settings would not fit into memory.
+            // Drop the measurements now, because those of all settings would not fit into memory.
             surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, guaranteed, &config, run)));
             runs.push((config, outcome));
         }
@@ -210,32 +213,36 @@ impl<'a> Check<'a> {
         Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 
-    /// The configuration of a seed's run in the setting that these words describe.
+    /// Returns the configuration of a seed's run in the setting with this description.
     pub(crate) fn config(&self, seed: u64, setting: &str) -> Option<RunConfig> {
-        let of_seed = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
-        let settings = &of_seed.as_ref().unwrap_or(&self.campaign.loaded).settings;
+        let seed_scenario = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
+        let settings = &seed_scenario.as_ref().unwrap_or(&self.campaign.loaded).settings;
         let setting =
             settings.iter().find(|candidate| crate::scenario::sweep::describe(&candidate.values) == setting)?;
         Some(self.campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).ok()?.0)
     }
 
-    /// The random values that this seed chooses for the scenario, by path.
+    /// Returns the random values that this seed chooses for the scenario, by path.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
         self.swarm.drawn(seed)
     }
 
-    /// The faults that none of these seeds had.
+    /// Returns the faults that none of these seeds tried.
     pub(crate) fn untried(&self, seeds: &Seeds) -> Vec<UntriedFault> {
         seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.faults.untried(&self.swarm))
     }
 
-    /// Judges the expectations over all seeds. Every coverage point must have been reached if the whole built-in
+    /// Evaluates the expectations over all seeds. Every coverage point must have been reached if the whole built-in
     /// profile ran with enough seeds.
     pub fn finish(&self, seeds: &Seeds) -> Outcome {
-        let written = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
-        // The built-in profile draws another scenario for each seed.
-        let written = if self.swarm.is_built_in() { 0 } else { written };
-        seeds.finish(&self.campaign, written, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
+        let user_expectations = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
+        // The built-in profile generates a different scenario for each seed.
+        let user_expectations = if self.swarm.is_built_in() { 0 } else { user_expectations };
+        seeds.finish(
+            &self.campaign,
+            user_expectations,
+            self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE,
+        )
     }
 }
 

@@ -1,4 +1,4 @@
-//! The verdict on one run of a check, and the summary that is kept of the run.
+//! Evaluates the runs of one seed of a check, and summarises each of them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use crate::scenario::Setting;
 use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
-/// The reason given when liveness properties cannot be judged.
+/// The reason given when liveness properties cannot be checked.
 const NO_CORE: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
 
 /// A violated property or expectation, or a script step with an unexpected result.
@@ -39,36 +39,36 @@ pub struct Violation {
     pub what: String,
     /// A description of one occurrence.
     pub example: String,
-    /// How often it was seen, where that is known.
+    /// The number of occurrences, if known.
     pub violations: Option<u64>,
 }
 
-/// One run, judged.
+/// The result of checking one run.
 #[derive(Clone, Debug)]
 pub struct SeedResult {
-    /// Its seed.
+    /// The run's seed.
     pub seed: u64,
-    /// Its setting in words; empty if there is one only.
+    /// A description of the setting; empty if there is only one.
     pub setting: String,
     /// The hash that identifies the run.
     pub digest: u128,
-    /// How many events it had.
+    /// The number of simulated events.
     pub events: u64,
-    /// How long it lasted in the simulated world.
+    /// The simulated duration.
     pub lasted: Span,
     /// The violations in this run.
     pub broken: Vec<Violation>,
-    /// Whether the program failed in it.
+    /// Whether the program failed in this run.
     pub(super) has_failed: bool,
     /// Whether the simulator also tested itself in this run.
     pub(super) is_audited: bool,
     pub(super) number: u32,
     pub(super) properties: Vec<(Property, bool, Finding)>,
     pub(super) unjudged: Vec<(String, String)>,
-    /// The bounds in which it has no say, since it had no fault.
+    /// The bounds from which the run is excluded because it had no fault.
     pub(super) left_out: Vec<String>,
     pub(super) marks: Option<Coverage>,
-    /// The run's values for the expectations that are judged over several seeds.
+    /// The run's values for the expectations that are evaluated across seeds.
     pub(super) answers: BTreeMap<Query, MetricValue>,
     pub(super) facts: BTreeMap<Fact, FactValue>,
     pub(super) findings: BTreeMap<Property, Finding>,
@@ -77,15 +77,14 @@ pub struct SeedResult {
     pub(super) survey: Option<Survey>,
 }
 
-/// Whether an expectation is judged over several seeds together.
+/// Returns whether an expectation is evaluated across seeds rather than per run.
 pub(crate) fn is_over_seeds(expectation: &Expectation) -> bool {
     let must_break = matches!(expectation.subject, Subject::Property { must_break: true, .. });
-    let is_over_seeds =
-        !matches!(expectation.over, None | Some(Over::Each)) || must_break && expectation.over.is_none();
-    is_over_seeds && !is_about_nines(expectation)
+    let spans_seeds = !matches!(expectation.over, None | Some(Over::Each)) || must_break && expectation.over.is_none();
+    spans_seeds && !is_about_nines(expectation)
 }
 
-/// Judges the runs of one seed, one per setting. A run in which the simulator failed is given as its error message.
+/// Evaluates the runs of one seed, one per setting. A run in which the simulator failed is given as its error message.
 pub(super) fn judge_seed(
     campaign: &Campaign,
     checks: &Arc<Checks>,
@@ -93,94 +92,96 @@ pub(super) fn judge_seed(
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
 ) -> Vec<SeedResult> {
     let Campaign { loaded, expectations, .. } = campaign;
-    let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
+    let summarize = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
         Ok(run) => run.kept(),
-        Err(why) => RunSummary::failed(setting.number, seed, checks, why.clone()),
+        Err(error) => RunSummary::failed(setting.number, seed, checks, error.clone()),
     };
-    let kept = RunSummaries::collect(checks, runs.iter().zip(&loaded.settings).map(kept));
+    let summaries = RunSummaries::collect(checks, runs.iter().zip(&loaded.settings).map(summarize));
     let is_per_run = |expectation: &&Expectation| !is_over_seeds(expectation) && !is_about_nines(expectation);
-    let of_metrics: Vec<Expectation> = expectations
+    let metric_expectations: Vec<Expectation> = expectations
         .iter()
         .filter(is_per_run)
         .filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }))
         .cloned()
         .collect();
-    let mut judgements = evaluate(&of_metrics, &kept);
-    crate::campaign::verdicts::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
-    let all = runs.iter().zip(&loaded.settings);
-    all.map(|((config, run), setting)| {
-        let run = match run {
-            Ok(run) => run,
-            Err(why) => return SeedResult::failed(seed, setting.number, describe(&setting.values), why.clone()),
-        };
-        let mut seen = SeedResult {
-            seed,
-            setting: describe(&setting.values),
-            digest: run.end.digest,
-            events: run.end.events,
-            lasted: run.end.ended_at.since(crate::kernel::time::SimTime::ZERO),
-            broken: Vec::new(),
-            has_failed: false,
-            is_audited: false,
-            number: run.setting,
-            properties: Vec::new(),
-            unjudged: Vec::new(),
-            left_out: Vec::new(),
-            marks: run.marks.clone(),
-            answers: BTreeMap::new(),
-            facts: BTreeMap::new(),
-            findings: BTreeMap::new(),
-            opportunities: run.opportunities(),
-            survey: None,
-        };
-        seen.judge_properties(&setting.spec, config, run, expectations);
-        seen.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
-        for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
-            let expectation = &of_metrics[judgement.expectation as usize];
-            if is_left_out(loaded, expectation, &JudgedRun { runs: &kept, setting: run.setting, seed: 0 }) {
-                seen.left_out.push(judgement.text.clone());
-                continue;
+    let mut judgements = evaluate(&metric_expectations, &summaries);
+    crate::campaign::verdicts::bound_rule::apply(loaded, &metric_expectations, &summaries, &mut judgements);
+    let runs_with_settings = runs.iter().zip(&loaded.settings);
+    runs_with_settings
+        .map(|((config, run), setting)| {
+            let run = match run {
+                Ok(run) => run,
+                Err(error) => {
+                    return SeedResult::failed(seed, setting.number, describe(&setting.values), error.clone());
+                }
+            };
+            let mut result = SeedResult {
+                seed,
+                setting: describe(&setting.values),
+                digest: run.end.digest,
+                events: run.end.events,
+                lasted: run.end.ended_at.since(crate::kernel::time::SimTime::ZERO),
+                broken: Vec::new(),
+                has_failed: false,
+                is_audited: false,
+                number: run.setting,
+                properties: Vec::new(),
+                unjudged: Vec::new(),
+                left_out: Vec::new(),
+                marks: run.marks.clone(),
+                answers: BTreeMap::new(),
+                facts: BTreeMap::new(),
+                findings: BTreeMap::new(),
+                opportunities: run.opportunities(),
+                survey: None,
+            };
+            result.judge_properties(&setting.spec, config, run, expectations);
+            result.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
+            for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
+                let expectation = &metric_expectations[judgement.expectation as usize];
+                if is_left_out(loaded, expectation, &JudgedRun { runs: &summaries, setting: run.setting, seed: 0 }) {
+                    result.left_out.push(judgement.text.clone());
+                    continue;
+                }
+                match judgement.verdict {
+                    Verdict::Held => {}
+                    Verdict::NotJudged => result.unjudged.push((judgement.text.clone(), judgement.because.clone())),
+                    Verdict::Broken => result.broken.push(Violation {
+                        what: judgement.text.clone(),
+                        example: judgement.because.clone(),
+                        violations: None,
+                    }),
+                }
             }
-            match judgement.verdict {
-                Verdict::Held => {}
-                Verdict::NotJudged => seen.unjudged.push((judgement.text.clone(), judgement.because.clone())),
-                Verdict::Broken => seen.broken.push(Violation {
-                    what: judgement.text.clone(),
-                    example: judgement.because.clone(),
-                    violations: None,
-                }),
+            for step in &run.end.steps {
+                if let Some(broken) = step.broken.as_ref().filter(|broken| !broken.is_empty()) {
+                    result.broken.push(Violation {
+                        what: format!("step {}", step_name(config, step.step)),
+                        example: broken.join("; "),
+                        violations: None,
+                    });
+                }
             }
-        }
-        for step in &run.end.steps {
-            if let Some(broken) = step.broken.as_ref().filter(|broken| !broken.is_empty()) {
-                seen.broken.push(Violation {
-                    what: format!("step {}", step_name(config, step.step)),
-                    example: broken.join("; "),
-                    violations: None,
-                });
-            }
-        }
-        seen.keep(run, expectations);
-        seen
-    })
-    .collect()
+            result.keep(run, expectations);
+            result
+        })
+        .collect()
 }
 
 impl SeedResult {
-    /// The result of a run in which the simulator failed. `number` and `setting` identify the setting, and `why` is the
-    /// error message.
-    pub fn failed(seed: u64, number: u32, setting: String, why: String) -> SeedResult {
-        let what = if plugin::is_policy_failure(&why) { "a failure of a policy" } else { "a bug of the program" };
+    /// Creates the result of a run in which the simulator failed with the message `error`.
+    pub fn failed(seed: u64, setting_number: u32, setting: String, error: String) -> SeedResult {
+        let what = if plugin::is_policy_failure(&error) { "a failure of a policy" } else { "a bug of the program" };
         SeedResult {
             seed,
             setting,
             digest: 0,
             events: 0,
             lasted: Span::ZERO,
-            broken: vec![Violation { what: what.into(), example: why, violations: None }],
+            broken: vec![Violation { what: what.into(), example: error, violations: None }],
             has_failed: true,
             is_audited: false,
-            number,
+            number: setting_number,
             properties: Vec::new(),
             unjudged: Vec::new(),
             left_out: Vec::new(),
@@ -195,14 +196,14 @@ impl SeedResult {
 
     fn judge_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
         let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
-        let has_core = has_quorum_at_end(config, &run.end);
-        if !has_core {
+        let has_quorum = has_quorum_at_end(config, &run.end);
+        if !has_quorum {
             self.unjudged.push(("liveness".into(), NO_CORE.into()));
         }
         for (&property, finding) in &run.findings {
             let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
-                _ if !has_core && is_liveness(property) => Finding::NotJudged(NO_CORE),
+                _ if !has_quorum && is_liveness(property) => Finding::NotJudged(NO_CORE),
                 Finding::Violated { .. } if is_asserted && lacks_time(spec, property, run) => {
                     Finding::NotJudged(UNSETTLED)
                 }
@@ -214,8 +215,8 @@ impl SeedResult {
                     example: example.clone(),
                     violations: Some(*violations),
                 }),
-                Finding::NotJudged(because) if is_asserted => {
-                    self.unjudged.push((property.name().into(), because.to_string()));
+                Finding::NotJudged(reason) if is_asserted => {
+                    self.unjudged.push((property.name().into(), reason.to_string()));
                 }
                 _ => {}
             }
@@ -248,7 +249,7 @@ impl SeedResult {
     }
 }
 
-/// Whether a property is a liveness property, which says what must eventually hold.
+/// Returns whether a property is a liveness property, which says what must eventually hold.
 pub(super) fn is_liveness(property: Property) -> bool {
     matches!(
         property,
@@ -256,12 +257,12 @@ pub(super) fn is_liveness(property: Property) -> bool {
     )
 }
 
-/// Whether the property applies to this run. One that does not apply is not reported as inconclusive.
+/// Returns whether the property applies to this run. One that does not apply is not reported as inconclusive.
 fn applies_to_run(property: Property, config: &RunConfig) -> bool {
     property != Property::MinimalMovement || config.steps.iter().any(|step| matches!(step.action, Action::Admin { .. }))
 }
 
-/// Whether at the end enough nodes run for a read and a write.
+/// Returns whether enough nodes are running at the end for a read and a write.
 pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
     let mut stopped: Vec<NodeId> = Vec::new();
     for fault in end.faults.iter().filter(|fault| fault.to.is_none()) {

@@ -1,5 +1,4 @@
-//! The harms, the tried faults and the relevant properties that a check of a user's scenario reports besides its
-//! verdict.
+//! Collects what a check of a user's scenario reports besides its verdict: harms, tried faults and relevant properties.
 
 use std::collections::BTreeMap;
 
@@ -16,17 +15,17 @@ use crate::scenario::Setting;
 use crate::scenario::sweep::describe;
 use crate::version::Scheme;
 
-/// The survey of one run or of many.
+/// The harms, faults and relevant properties of one or more runs.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Survey {
-    /// By the number of the setting. Harms of different settings are never added up.
+    /// The harms by setting number. Harms of different settings are never summed.
     harms: BTreeMap<u32, Harms>,
     pub faults: TriedFaults,
     /// A bit for each property whose mechanism was in use in at least one run.
     relevant: u128,
-    /// A bit for each guaranteed property that was judged.
+    /// A bit for each guaranteed property that had a conclusive finding.
     guaranteed: u128,
-    /// The first seed that violated each of those.
+    /// The first seed that violated each guaranteed property.
     violated: BTreeMap<Property, u64>,
 }
 
@@ -36,16 +35,16 @@ const fn bit(property: Property) -> u128 {
 }
 
 impl Survey {
-    /// Surveys a run and then drops its measurements to save memory. `None` if the run kept no measurements.
-    /// `guaranteed` is by property.
+    /// Surveys a run and then drops its measurements to save memory. Returns `None` if the run kept none. `guaranteed`
+    /// is indexed by property.
     pub fn take(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
         let spec = &setting.spec;
         let measured = run.measured.as_ref()?;
         let faults = TriedFaults::from_run(spec, config, &run.end, measured);
         let harms = Harms::from_run(describe(&setting.values), &Run { spec, config, result: run, measured }, &faults);
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
-        let has_core = has_quorum_at_end(config, &run.end);
-        for (&property, finding) in run.findings.iter().filter(|(property, _)| has_core || !is_liveness(**property)) {
+        let has_quorum = has_quorum_at_end(config, &run.end);
+        for (&property, finding) in run.findings.iter().filter(|(property, _)| has_quorum || !is_liveness(**property)) {
             let is_guaranteed = guaranteed[property as usize];
             let is_violated = matches!(finding, Finding::Violated { .. });
             if is_relevant(property, config, run) || is_guaranteed && is_violated {
@@ -62,7 +61,7 @@ impl Survey {
         Some(survey)
     }
 
-    /// Adds later runs.
+    /// Merges in the survey of later runs.
     pub fn add(&mut self, other: &Survey) {
         for (setting, harms) in &other.harms {
             self.harms.entry(*setting).or_default().add(harms);
@@ -73,42 +72,42 @@ impl Survey {
         other.violated.iter().for_each(|(property, seed)| _ = self.violated.entry(*property).or_insert(*seed));
     }
 
-    /// Whether the mechanism of a property was in use in at least one run.
+    /// Returns whether a property's mechanism was in use in at least one run.
     pub fn is_relevant(&self, property: Property) -> bool {
         self.relevant & bit(property) != 0
     }
 
-    /// The guaranteed properties that were judged, each with the first seed that violated it, if any.
+    /// Returns the guaranteed properties that were checked, each with the first seed that violated it, if any.
     pub fn guaranteed(&self) -> BTreeMap<Property, Option<u64>> {
-        let judged = Property::ALL.iter().filter(|property| self.guaranteed & bit(**property) != 0);
-        judged.map(|property| (*property, self.violated.get(property).copied())).collect()
+        let checked = Property::ALL.iter().filter(|property| self.guaranteed & bit(**property) != 0);
+        checked.map(|property| (*property, self.violated.get(property).copied())).collect()
     }
 
-    /// The harms that happened, by kind and then by setting. `command` repeats a seed.
+    /// Returns the harms that occurred, by kind and then by setting. `command` gives the command that repeats a seed.
     pub fn harms(&self, command: &dyn Fn(u64) -> String) -> Vec<CheckHarm> {
         let mut harms: Vec<CheckHarm> = self.harms.values().flat_map(|harms| harms.seen(command)).collect();
         sort::by_key(&mut harms, |harm| harm.kind);
         harms
     }
 
-    /// The runs of a setting that had some harm, in the order of their seeds.
+    /// Returns the runs of a setting that had some harm, in seed order.
     pub(super) fn harmed_runs(&self, setting: u32) -> &[HarmedRun] {
         self.harms.get(&setting).map_or(&[], |harms| &harms.harmed)
     }
 
-    /// The harms that no run could have shown, for lack of the necessary operations or replicas.
+    /// Returns the harms that no run could have shown, for lack of the necessary operations or replicas.
     pub fn untested(&self) -> Vec<CheckHarmKind> {
         let is_tested = |kind: &CheckHarmKind| self.harms.values().any(|harms| harms.has_tested(*kind));
         CheckHarmKind::usual().filter(|kind| !is_tested(kind)).collect()
     }
 
-    /// The number of runs that ended with differing replicas while repairs were still possible.
+    /// Returns the number of runs that ended with differing replicas while repairs were still possible.
     pub fn unsettled_runs(&self) -> u64 {
         self.harms.values().map(|harms| harms.unsettled_runs).sum()
     }
 }
 
-/// Whether a run has the mechanism that a property is about.
+/// Returns whether a run uses the mechanism that a property concerns.
 fn is_relevant(property: Property, config: &RunConfig, run: &RunResult) -> bool {
     use Property::*;
     let node = &config.node;

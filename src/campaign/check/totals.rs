@@ -1,4 +1,4 @@
-//! The totals of the seeds of a check, and the verdict on all of them.
+//! Accumulates the results of a check's seeds, and computes the overall verdict.
 
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::plan::Campaign;
@@ -24,11 +24,11 @@ use crate::protocol::coverage::CoveragePoint;
 pub struct Row {
     /// Runs in which the property was asserted.
     pub asserted: u64,
-    /// Asserted, and held.
+    /// Runs in which it was asserted and held.
     pub held: u64,
-    /// Asserted, and violated.
+    /// Runs in which it was asserted and violated.
     pub violated: u64,
-    /// Asserted, and not judged.
+    /// Runs in which it was asserted and inconclusive.
     pub unjudged: u64,
     /// Runs that violated the property although it was not asserted.
     pub measured: u64,
@@ -60,15 +60,15 @@ pub struct Seeds {
     pub(crate) runs: u64,
     pub(crate) audited_runs: u64,
     events: u64,
-    /// The simulated time of all runs together.
+    /// The total simulated time of all runs.
     lasted_ms: f64,
     /// For each inconclusive property or expectation: the number of runs, and the reason given by the first run.
     pub(crate) unjudged: BTreeMap<String, (u64, String)>,
-    /// The first seed in which each of these is inconclusive.
+    /// The first seed for each entry of `inconclusive`.
     pub(crate) first_unjudged_seeds: BTreeMap<String, u64>,
-    /// By setting and bound: the runs that have no say, since they had no fault.
+    /// By setting and bound: the number of runs excluded because they had no fault.
     left_out: BTreeMap<(u32, String), u32>,
-    /// Runs that reached a coverage point, and how often it was reached.
+    /// By coverage point: the number of runs that reached it, and the total number of hits.
     pub(crate) marks: BTreeMap<CoveragePoint, (u64, u64)>,
     hasher: xxhash_rust::xxh3::Xxh3Default,
     one_digest: u128,
@@ -86,26 +86,26 @@ type RunAnswers = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTre
 /// The overall verdict of a check.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The exit code of the verdict, as released versions offer it.
+    /// The exit code for the verdict, kept for released versions.
     pub status: u8,
     pub(crate) verdict: Status,
-    /// Expectations over several seeds.
+    /// The decisions on expectations over several seeds.
     pub(crate) rulings: Vec<Ruling>,
     /// Coverage points that no run reached.
     pub(crate) missing: Vec<CoveragePoint>,
-    /// Whether each coverage point has to be reached.
+    /// Whether every coverage point must be reached.
     coverage_needed: bool,
     checklist: Checklist,
 }
 
 impl Seeds {
-    /// Adds the runs of the next seed. Returns whether one of them is broken.
+    /// Adds the runs of the next seed. Returns whether any of them has a violation.
     pub fn add(&mut self, runs: Vec<SeedResult>) -> bool {
         let Some(seed) = runs.first().map(|run| run.seed) else { return false };
         self.seeds += 1;
         self.first_seed.get_or_insert(seed);
         self.last_seed = seed;
-        let mut is_broken = false;
+        let mut has_violation = false;
         for run in runs {
             self.runs += 1;
             self.failed_runs += u64::from(run.has_failed);
@@ -115,8 +115,8 @@ impl Seeds {
             self.one_digest = run.digest;
             self.hasher.update(&run.digest.to_le_bytes());
             for (property, is_asserted, finding) in &run.properties {
-                let changes_a_row = *is_asserted || matches!(finding, Finding::Violated { .. });
-                if !changes_a_row && self.rows.len() == Property::ALL.len() {
+                let changes_row = *is_asserted || matches!(finding, Finding::Violated { .. });
+                if !changes_row && self.rows.len() == Property::ALL.len() {
                     continue;
                 }
                 let row = self.rows.entry(*property).or_default();
@@ -130,30 +130,30 @@ impl Seeds {
                 };
                 *column += 1;
             }
-            for (what, because) in run.unjudged {
-                self.first_unjudged_seeds.entry(what.clone()).or_insert(seed);
-                self.unjudged.entry(what).or_insert((0, because)).0 += 1;
+            for (name, reason) in run.unjudged {
+                self.first_unjudged_seeds.entry(name.clone()).or_insert(seed);
+                self.unjudged.entry(name).or_insert((0, reason)).0 += 1;
             }
             for bound in run.left_out {
                 *self.left_out.entry((run.number, bound)).or_default() += 1;
             }
-            if let Some(marks) = &run.marks {
-                // The first run gives each coverage point its row.
+            if let Some(coverage) = &run.marks {
+                // The first run creates an entry for every coverage point.
                 let is_first = self.marks.is_empty();
-                for &mark in CoveragePoint::ALL.iter().filter(|mark| is_first || marks.count(**mark) > 0) {
-                    let (runs, times) = self.marks.entry(mark).or_default();
-                    *runs += u64::from(marks.count(mark) > 0);
-                    *times += marks.count(mark);
+                for &point in CoveragePoint::ALL.iter().filter(|point| is_first || coverage.count(**point) > 0) {
+                    let (runs, hits) = self.marks.entry(point).or_default();
+                    *runs += u64::from(coverage.count(point) > 0);
+                    *hits += coverage.count(point);
                 }
             }
             if let Some(survey) = &run.survey {
                 self.survey.get_or_insert_default().add(survey);
             }
-            let had = self.opportunities.entry(run.number).or_default();
-            *had = had.union(run.opportunities);
+            let opportunities = self.opportunities.entry(run.number).or_default();
+            *opportunities = opportunities.union(run.opportunities);
             self.kept.entry(run.number).or_default().push((run.answers, run.facts, run.findings));
             if !run.broken.is_empty() {
-                is_broken = true;
+                has_violation = true;
                 let SeedResult { seed, setting, number, has_failed, digest, broken, .. } = run;
                 self.failures.push(Failure {
                     seed,
@@ -165,80 +165,89 @@ impl Seeds {
                 });
             }
         }
-        self.failing_seeds += u64::from(is_broken);
-        is_broken
+        self.failing_seeds += u64::from(has_violation);
+        has_violation
     }
 
-    /// The runs that violated each property, expectation or step, the most frequent violation first.
+    /// Groups the failing runs by violated property, expectation or step, most frequent first.
     pub(crate) fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
-        let mut by_what: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        let mut by_name: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         for failure in &self.failures {
             for violation in &failure.broken {
-                by_what.entry(&violation.what).or_default().push((failure, violation));
+                by_name.entry(&violation.what).or_default().push((failure, violation));
             }
         }
-        let mut violations = Vec::from_iter(by_what);
+        let mut violations = Vec::from_iter(by_name);
         crate::kernel::sort::by_key(&mut violations, |(_, runs)| std::cmp::Reverse(runs.len()));
         violations
     }
 
-    /// How many seeds broke something.
+    /// Returns the number of seeds with a violation.
     pub fn failing(&self) -> u64 {
         self.failing_seeds
     }
 
-    /// How many seeds there are.
+    /// Returns the number of seeds checked.
     pub fn count(&self) -> u64 {
         self.seeds
     }
 
-    /// Events of all runs, and their simulated time in milliseconds.
+    /// Returns the total number of events, and the total simulated time in milliseconds.
     pub fn work(&self) -> (u64, f64) {
         (self.events, self.lasted_ms)
     }
 
-    /// The hash of all runs' digests, in hex. For a single run, that run's own digest.
+    /// Returns the hash of all runs' digests in hex, or the run's own digest if there is only one.
     pub(crate) fn digest(&self) -> String {
         format!("{:032x}", if self.runs == 1 { self.one_digest } else { self.hasher.digest128() })
     }
 
-    /// Judges the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the check.
-    pub(super) fn finish(&self, campaign: &Campaign, own_expectations: usize, coverage_needed: bool) -> Outcome {
+    /// Evaluates the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the
+    /// check.
+    pub(super) fn finish(&self, campaign: &Campaign, user_expectations: usize, coverage_needed: bool) -> Outcome {
         let expectations = &campaign.expectations;
-        let over_seeds: Vec<Expectation> = expectations.iter().filter(|item| is_over_seeds(item)).cloned().collect();
-        let mut judgements = evaluate(&over_seeds, self);
-        crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
-        let mut rulings = self.rulings(campaign, &over_seeds, judgements);
-        // Violations were already reported run by run, so only report here that no run put a property to the test.
+        let cross_seed: Vec<Expectation> =
+            expectations.iter().filter(|expectation| is_over_seeds(expectation)).cloned().collect();
+        let mut judgements = evaluate(&cross_seed, self);
+        crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &cross_seed, self, &mut judgements);
+        let mut decisions = self.rulings(campaign, &cross_seed, judgements);
+        // Violations were already reported per run, so only report properties that no run tested.
         let named: Vec<_> = expectations
             .iter()
-            .filter(|item| !is_over_seeds(item) && untested::names_a_property(item))
+            .filter(|expectation| !is_over_seeds(expectation) && untested::names_a_property(expectation))
             .cloned()
             .collect();
-        let mut of_named = evaluate(&named, &Unviolated(self));
-        // Reports of a check call such an expectation by its property.
-        for judgement in &mut of_named {
+        let mut named_judgements = evaluate(&named, &Unviolated(self));
+        // Check reports label such an expectation with its property's name.
+        for judgement in &mut named_judgements {
             let expectation = &named[judgement.expectation as usize];
             judgement.text = untested::property_in(expectation, judgement.setting).map_or("", Property::name).into();
         }
-        let is_reported = |ruling: &Ruling| ruling.decision != Decision::Violated && !ruling.because.is_empty();
-        rulings.extend(self.rulings(campaign, &named, of_named).into_iter().filter(is_reported));
-        rulings.extend(self.bounds_without_a_run());
-        let missing: Vec<CoveragePoint> =
-            self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
-        let any = |decision: Decision| rulings.iter().any(|ruling| ruling.decision == decision);
+        let is_reported = |entry: &Ruling| entry.decision != Decision::Violated && !entry.because.is_empty();
+        decisions.extend(self.rulings(campaign, &named, named_judgements).into_iter().filter(is_reported));
+        decisions.extend(self.bounds_without_a_run());
+        let unreached: Vec<CoveragePoint> =
+            self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(point, _)| *point).collect();
+        let any = |decision: Decision| decisions.iter().any(|entry| entry.decision == decision);
         let status = if self.failed_runs > 0 {
             Status::Failed
-        } else if self.failing_seeds > 0 || any(Decision::Violated) || (coverage_needed && !missing.is_empty()) {
+        } else if self.failing_seeds > 0 || any(Decision::Violated) || (coverage_needed && !unreached.is_empty()) {
             Status::Violated
         } else if !self.unjudged.is_empty() || any(Decision::Inconclusive) {
             Status::Inconclusive
         } else {
             Status::Passed
         };
-        let checklist = self.checklist(campaign, &expectations[..own_expectations]);
+        let checklist = self.checklist(campaign, &expectations[..user_expectations]);
         let status = checklist.status(status);
-        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, checklist }
+        Outcome {
+            status: status.exit_code(),
+            verdict: status,
+            rulings: decisions,
+            missing: unreached,
+            coverage_needed,
+            checklist,
+        }
     }
 
     fn rulings(
@@ -247,13 +256,13 @@ impl Seeds {
         expectations: &[Expectation],
         mut judgements: Vec<Judgement>,
     ) -> Vec<Ruling> {
-        let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
-        let tested = Tested { expectations, of_setting: &of_setting };
-        tested.qualify(&campaign.loaded, &mut judgements);
+        let opportunities = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
+        let opportunity_check = Tested { expectations, of_setting: &opportunities };
+        opportunity_check.qualify(&campaign.loaded, &mut judgements);
         judgements
             .into_iter()
             .map(|judgement| Ruling {
-                decision: tested.decision(&judgement),
+                decision: opportunity_check.decision(&judgement),
                 text: judgement.text,
                 setting: judgement.setting,
                 because: judgement.because,
@@ -262,10 +271,10 @@ impl Seeds {
     }
 
     fn bounds_without_a_run(&self) -> Vec<Ruling> {
-        let mut rulings = Vec::new();
+        let mut decisions = Vec::new();
         for (&(setting, ref bound), &runs) in &self.left_out {
             if runs >= Runs::seeds(self, setting) {
-                rulings.push(Ruling {
+                decisions.push(Ruling {
                     decision: Decision::Inconclusive,
                     text: bound.clone(),
                     setting,
@@ -273,17 +282,17 @@ impl Seeds {
                 });
             }
         }
-        rulings
+        decisions
     }
 
     fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
         // Which entries get a verdict does not depend on the runs.
-        let of_runs = handling_of(&evaluate(expectations, &Unviolated(self)));
-        let handling = |number: usize, setting| {
-            if is_about_nines(&expectations[number]) {
+        let default_handling = handling_of(&evaluate(expectations, &Unviolated(self)));
+        let handling = |index: usize, setting| {
+            if is_about_nines(&expectations[index]) {
                 Handling::Beyond("no seed decides nines; `sweep` judges it")
             } else {
-                of_runs(number, setting)
+                default_handling(index, setting)
             }
         };
         Checklist::new(
@@ -299,7 +308,7 @@ impl Outcome {
         &self.checklist.omissions
     }
 
-    /// Coverage points that had to be reached and were not.
+    /// Returns the required coverage points that were not reached.
     pub fn coverage_broken(&self) -> &[CoveragePoint] {
         if self.coverage_needed { &self.missing } else { &[] }
     }
@@ -312,7 +321,7 @@ impl Runs for Seeds {
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
         let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
-        run.and_then(|(answers, ..)| answers.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
+        run.and_then(|(values, ..)| values.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
@@ -328,7 +337,7 @@ impl RunsWithFacts for Seeds {
     }
 }
 
-/// All seeds as one run, in which a property has held unless some run has violated it.
+/// A view of all seeds as one run, in which a property holds unless some run violated it.
 struct Unviolated<'a>(&'a Seeds);
 
 impl Runs for Unviolated<'_> {

@@ -1,7 +1,7 @@
-//! A judged seed as bytes, on its way to the process that adds the seeds up.
+//! A binary encoding for sending seed results to the process that accumulates them.
 //!
-//! Both processes are the same build and nothing is stored, so the encoding has no names and no version. Unlike the
-//! JSON of result files, it keeps every bit of a float.
+//! Both processes are the same build and nothing is stored, so the encoding has no field names and no version. Unlike
+//! the JSON of result files, it preserves every bit of a float.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,19 +22,20 @@ use crate::scenario::swarm::FaultKind;
 pub(crate) trait Wire: Sized {
     fn write_to(&self, out: &mut Vec<u8>);
 
-    /// `None` if the bytes are not those of such a value.
+    /// Decodes a value. Returns `None` if the input is malformed.
     fn read_from(input: &mut Reader<'_>) -> Option<Self>;
 }
 
-/// The bytes that are left to read.
+/// A cursor over the remaining input.
 pub(crate) struct Reader<'a> {
     pub bytes: &'a [u8],
-    /// A `&'static str` is read by leaking it. This set keeps that to once for each text.
+    /// Interned strings. A `&'static str` is decoded by leaking it, and this set limits that to once per distinct
+    /// string.
     pub leaked: &'a mut BTreeSet<&'static str>,
 }
 
-/// Implements [`Wire`] for a struct by its fields, or for an enum by its variants or by its list `ALL`. A field or a
-/// variant that is not listed does not compile. The types of a check use it in their own files.
+/// Implements [`Wire`] for a struct by its fields, or for an enum by its variants or its `ALL` list. Omitting a field
+/// or variant is a compile error. The check's own types invoke it in their own files.
 macro_rules! wire {
     ($type:ident { $($field:tt),+ }) => {
         const _: () = {
@@ -86,7 +87,7 @@ macro_rules! wire {
             $type,
             usize,
             |value| $type::$all.iter().position(|variant| variant == value).expect("the list has every variant"),
-            |at| $type::$all.get(at).copied()
+            |index| $type::$all.get(index).copied()
         );
     };
 }
@@ -94,28 +95,29 @@ pub(super) use wire;
 
 /// Implements [`Wire`] for a type by converting it to another type and back.
 macro_rules! sent_as {
-    ($type:ty, $other:ty, |$value:ident| $there:expr, |$sent:ident| $back:expr) => {
+    ($type:ty, $other:ty, |$value:ident| $encode:expr, |$sent:ident| $decode:expr) => {
         impl Wire for $type {
             fn write_to(&self, out: &mut Vec<u8>) {
                 let $value = self;
-                <$other>::write_to(&$there, out);
+                <$other>::write_to(&$encode, out);
             }
 
             fn read_from(input: &mut Reader<'_>) -> Option<Self> {
                 let $sent = <$other>::read_from(input)?;
-                $back
+                $decode
             }
         }
     };
 }
 
-sent_as!(Opportunities, u32, |all| all.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
+sent_as!(Opportunities, u32, |opportunities| opportunities.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
 wire!(Query { metric, narrow });
 wire!(Narrow { window, client, nodes, step });
 wire!(Span { 0 });
 wire!(Fact: Opportunities | LateWrite | Backlog | IsRough(query) | ForBound(query) | Reads(query));
 wire! { FactValue:
-    Opportunities(had) | LateWrite(late) | Backlog(backlog) | IsRough(is) | ForBound(value) | Reads(reads) | Absent | NotStored
+    Opportunities(opportunities) | LateWrite(late) | Backlog(backlog) | IsRough(is_rough)
+    | ForBound(value) | Reads(reads) | Absent | NotStored
 }
 wire!(LateWrite: None | Some | WithVectorClocks);
 wire!(Backlog: Grew(requests) | ClosedClients | Unknown);
@@ -135,11 +137,16 @@ sent_as!(u64, u128, |value| u128::from(*value), |number| number.try_into().ok())
 sent_as!(usize, u128, |value| *value as u128, |number| number.try_into().ok());
 sent_as!(f64, u64, |value| value.to_bits(), |bits| Some(f64::from_bits(bits)));
 sent_as!(Metric, String, |metric| metric.to_string(), |path| Metric::from_path(&path));
-sent_as!(Coverage, Vec<u64>, |all| CoveragePoint::ALL.iter().map(|point| all.count(*point)).collect(), |counts| {
-    let mut all = Coverage::default();
-    CoveragePoint::ALL.iter().zip(counts).for_each(|(point, count)| all.add(*point, count));
-    Some(all)
-});
+sent_as!(
+    Coverage,
+    Vec<u64>,
+    |coverage| CoveragePoint::ALL.iter().map(|point| coverage.count(*point)).collect(),
+    |counts| {
+        let mut coverage = Coverage::default();
+        CoveragePoint::ALL.iter().zip(counts).for_each(|(point, count)| coverage.add(*point, count));
+        Some(coverage)
+    }
+);
 
 /// LEB128, because most numbers are small counts.
 impl Wire for u128 {

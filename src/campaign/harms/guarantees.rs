@@ -1,4 +1,4 @@
-//! What a configuration promises its clients, by the assumptions of the properties.
+//! Derives a configuration's guarantees to its clients from the assumptions of the properties.
 
 use crate::check::Property;
 use crate::check::assumptions::Threat;
@@ -38,14 +38,14 @@ record! {
     /// An assumption of a property that a scenario does not meet.
     #[derive(Clone, PartialEq, Eq, Debug)]
     pub(crate) struct Reason {
-        /// A name that stays when the text is reworded.
+        /// A stable identifier, which does not change when `text` is reworded.
         pub kind: String,
         pub origin: Origin,
         pub text: String,
     }
 }
 
-/// The part of a scenario that takes a guarantee away.
+/// The part of a scenario that invalidates a guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Origin {
     /// The cluster or its clients, even without faults.
@@ -71,12 +71,12 @@ impl Origin {
     }
 }
 
-/// The guarantees of a setting.
+/// Returns the guarantees of a setting.
 pub(crate) fn guarantees(spec: &Spec) -> Vec<PropertyGuarantee> {
     guarantees_of(spec, &[None]).remove(0)
 }
 
-/// The guarantees of each of these groups. `None` stands for all clients.
+/// Returns the guarantees for each of these client groups. `None` means all clients.
 pub(crate) fn guarantees_of(spec: &Spec, groups: &[Option<&str>]) -> Vec<Vec<PropertyGuarantee>> {
     let healthy = spec.healthy();
     let threats = spec.threats();

@@ -1,4 +1,4 @@
-//! The three headline harms, which results report as shares with confidence intervals.
+//! The three headline harms, which results report as fractions with confidence intervals.
 
 use super::CheckHarmKind;
 use crate::encoding::keyed;
@@ -7,6 +7,7 @@ use crate::kernel::sort;
 /// A kind of anomaly or failure that a client's operation can suffer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
+#[doc(alias = "AnomalyKind")]
 pub enum HarmKind {
     /// Lost writes, counted among the acknowledged writes.
     LostWrites,
@@ -22,7 +23,7 @@ impl HarmKind {
     /// All kinds, in the order of result files.
     pub const ALL: [HarmKind; 3] = [HarmKind::LostWrites, HarmKind::StaleReads, HarmKind::FailedOperations];
 
-    /// The entry of this kind in the catalogue of all harms.
+    /// Returns this kind's entry in the catalogue of all harms.
     pub(crate) const fn in_catalogue(self) -> CheckHarmKind {
         match self {
             HarmKind::LostWrites => CheckHarmKind::LostWrites,
@@ -31,14 +32,14 @@ impl HarmKind {
         }
     }
 
-    /// All kinds, with the permanent ones last, because grids show first the harms that depend on R and W.
+    /// Returns all kinds with the permanent ones last, because grids first show the harms that depend on R and W.
     pub(crate) fn in_grids() -> Vec<HarmKind> {
-        let mut all = Vec::from(HarmKind::ALL);
-        sort::by_key(&mut all, |kind| kind.in_catalogue().declaration().is_permanent);
-        all
+        let mut kinds = Vec::from(HarmKind::ALL);
+        sort::by_key(&mut kinds, |kind| kind.in_catalogue().declaration().is_permanent);
+        kinds
     }
 
-    /// The name of this kind in result files.
+    /// Returns the name of this kind in result files.
     pub const fn key(self) -> &'static str {
         self.in_catalogue().key()
     }
@@ -48,19 +49,19 @@ impl HarmKind {
         self.in_catalogue().counted(total)
     }
 
-    /// The name of this kind in sentences.
+    /// Returns the name of this kind in prose.
     pub const fn words(self) -> &'static str {
         self.in_catalogue().words()
     }
 }
 
 impl CheckHarmKind {
-    /// Whether the harm is a [`HarmKind`], which results report with an interval and even when it is zero.
+    /// Returns whether the harm is a [`HarmKind`], which results report with an interval even when it is zero.
     pub(crate) fn is_headline(self) -> bool {
         HarmKind::ALL.iter().any(|kind| kind.in_catalogue() == self)
     }
 
-    /// The harms that results report only as a count, and only where they occur.
+    /// Returns the harms that results report only as a count, and only if they occur.
     pub(crate) fn others() -> impl Iterator<Item = CheckHarmKind> {
         CheckHarmKind::ALL.into_iter().filter(|kind| !kind.is_headline())
     }

@@ -1,7 +1,7 @@
 //! The catalogue of harms: what can go wrong for clients and their data.
 //!
-//! Every command reads this one table, and counts by `CheckHarmKind::events`.
-//! A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
+//! Every command reads this table and counts with `CheckHarmKind::events`.
+//! A new entry is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
 pub(crate) mod guarantees;
 mod headline;
@@ -21,15 +21,15 @@ pub use headline::HarmKind;
 /// The caveat for a count of zero stale reads. A lost write counts only once, as lost.
 pub(crate) const LOST_IS_NOT_STALE: &str = "a read that misses a lost write does not count as stale";
 
-/// The declaration of one harm.
+/// One entry in the catalogue of harms.
 pub(crate) struct Declaration {
     key: &'static str,
     words: &'static str,
-    /// The noun after a count of one, and after any other count.
+    /// The singular and plural noun.
     pub noun: [&'static str; 2],
-    /// The metric that counts the harm, or the share of successes whose complement does.
+    /// The metric that counts the harm, or the success rate whose complement does.
     pub metric: Metric,
-    /// Another metric that is zero without the harm, such as its share.
+    /// Another metric that is zero without the harm, such as its fraction.
     pub related: Option<Metric>,
     pub among: Among,
     /// The property whose guarantee rules the harm out.
@@ -46,21 +46,22 @@ pub(crate) struct Declaration {
     pub sentence: (&'static str, &'static str),
 }
 
-/// The things that a harm affects, which form the denominator of its share.
+/// The population that a harm affects, which is the denominator of its fraction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Among {
     AcknowledgedWrites,
     SuccessfulReads,
     Operations,
-    /// Keys or items. No metric counts all of them, so the harm has no share.
+    /// Keys or items. No metric counts all of them, so the harm has no fraction.
     StoredData,
 }
 
 macro_rules! harms {
     ($( $(#[doc = $doc:literal])+ $variant:ident $fields:tt )+) => {
-        /// What can go wrong in a cluster.
+        /// A kind of harm to clients or their data.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         #[non_exhaustive]
+        #[doc(alias = "CheckAnomalyKind")]
         pub enum CheckHarmKind { $( $(#[doc = $doc])+ $variant, )+ }
 
         impl CheckHarmKind {
@@ -149,7 +150,7 @@ harms! {
         is_permanent: true, needs_settle: false, is_special_case: false,
         sentence: ("item", "got lost in merges of siblings"),
     }
-    /// Acknowledged writes that lose to the timestamp of an earlier one, apart from those among the lost writes.
+    /// Acknowledged writes that lose to an earlier write's timestamp, excluding those counted as lost writes.
     ShadowedWrites {
         key: "shadowed_writes", words: "shadowed writes", noun: ["shadowed write", "shadowed writes"],
         metric: Metric::ShadowedWrites, related: Some(Metric::ShadowedFraction), among: Among::AcknowledgedWrites,
@@ -174,27 +175,27 @@ impl CheckHarmKind {
     /// was lost.
     pub(crate) const COVERED_LOSSES: [CheckHarmKind; 2] = [Self::ShadowedWrites, Self::MaskedWrites];
 
-    /// The metric that counts this harm's events which are also counted as lost writes.
+    /// Returns the metric that counts those events of this harm which are also counted as lost writes.
     pub(crate) fn overlap(self) -> Option<Metric> {
         (self == Self::ShadowedWrites).then_some(Metric::ShadowedLost)
     }
 
-    /// The value of this harm's metric, minus the events that another harm already counts.
+    /// Returns the value of this harm's metric, minus the events that another harm already counts.
     pub(crate) fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
         let mut events = number(&self.declaration().metric);
         if self == Self::ReturningDeletes {
-            // Results before format 14 do not tell which returns lasted.
+            // Results before format 14 do not record which resurrections were lasting.
             events = events.or_else(|| number(&Metric::ResurrectedItems));
         }
         Some(events? - self.overlap().and_then(|metric| number(&metric)).unwrap_or(0.0))
     }
 
-    /// The name of this kind in JSON.
+    /// Returns the name of this kind in JSON.
     pub const fn key(self) -> &'static str {
         self.declaration().key
     }
 
-    /// The name of this kind in sentences.
+    /// Returns the name of this kind in prose.
     pub const fn words(self) -> &'static str {
         self.declaration().words
     }
@@ -210,7 +211,8 @@ impl CheckHarmKind {
         format!("{} {predicate}", pluralize(total, subject))
     }
 
-    /// Like [`Self::sentence`], with the number of keys where one lost value counts for the whole history of its key.
+    /// Like [`Self::sentence`], but adds the number of keys for masked writes, where one lost value counts for its
+    /// key's whole history.
     pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
         let (subject, predicate) = self.declaration().sentence;
         match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
@@ -219,35 +221,35 @@ impl CheckHarmKind {
         }
     }
 
-    /// The kinds that a check names even when their count is zero.
+    /// Returns the kinds that a check reports even when their count is zero.
     pub(crate) fn usual() -> impl Iterator<Item = CheckHarmKind> {
         Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
     }
 
-    /// The harm that a metric measures, as a count or as a share.
+    /// Returns the harm that a metric measures, as a count or a fraction.
     pub(crate) fn of_metric(metric: &Metric) -> Option<CheckHarmKind> {
         let measures = |harm: &Declaration| harm.metric == *metric || harm.related.as_ref() == Some(metric);
         Self::ALL.into_iter().find(|kind| measures(kind.declaration()))
     }
 
-    /// The harm that a property rules out.
+    /// Returns the harm that a property rules out.
     pub(crate) fn of_property(property: Property) -> Option<CheckHarmKind> {
         Self::ALL.into_iter().find(|kind| kind.declaration().ruled_out_by == Some(property))
     }
 
-    /// The expectation that forbids this harm, as JSON.
+    /// Returns the expectation that forbids this harm, as JSON.
     pub(crate) fn assertion(self) -> String {
         let metric = &self.declaration().metric;
         format!(r#"{{ "metric": "{metric}", "equals": {} }}"#, u8::from(metric.is_more_better()))
     }
 
-    /// Whether a run that settles for this long can tell the harm from replication in progress.
+    /// Returns whether `settle` is long enough to distinguish the harm from replication in progress.
     pub(crate) fn is_judged_after(self, settle: Span) -> bool {
         !self.declaration().needs_settle || settle >= MIN_SETTLE
     }
 
-    /// Counts the harm in a run whose metrics `number` gives; `None` if the run did not measure it. A harm to stored
-    /// data has 0 operations.
+    /// Counts the harm in a run, looking up metrics with `number`. Returns `None` if the run did not measure it. A harm
+    /// to stored data has 0 operations.
     pub(crate) fn events(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<Events> {
         let Declaration { metric, among, .. } = self.declaration();
         let count = match *metric {
@@ -262,10 +264,11 @@ impl CheckHarmKind {
             Among::AcknowledgedWrites => {
                 // The exact number of acknowledged writes can be derived only if some were lost. Otherwise use the
                 // number of successful writes, which excludes the warm-up.
-                let lost = number(&Metric::LostWrites).zip(number(&Metric::LostFraction).filter(|share| *share > 0.0));
+                let lost =
+                    number(&Metric::LostWrites).zip(number(&Metric::LostFraction).filter(|fraction| *fraction > 0.0));
                 let lost = if metric.is_of_the_whole_run() { lost } else { None };
                 let successful = [MetricOp::Put, MetricOp::Delete].into_iter().filter_map(successes);
-                lost.map_or_else(|| successful.sum::<f64>().max(1.0), |(lost, share)| lost / share)
+                lost.map_or_else(|| successful.sum::<f64>().max(1.0), |(lost, fraction)| lost / fraction)
             }
             Among::SuccessfulReads => successes(MetricOp::Get)?,
             Among::Operations => number(&Metric::Count(MetricOp::Ops))?,
@@ -275,14 +278,14 @@ impl CheckHarmKind {
     }
 }
 
-/// The properties whose guarantees together meet a bound of zero on a metric; none if no guarantee does.
+/// Returns the properties whose guarantees together meet a bound of zero on a metric; empty if none do.
 pub(crate) fn guarantees_of_zero(metric: &Metric) -> Vec<Property> {
-    // Whoever forbids lost items also means those of lost writes, which the metric omits.
-    let of_writes = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
-    ruled_out_by(metric).into_iter().chain(of_writes).collect()
+    // A user who forbids lost items also means the items of lost writes, which the metric omits.
+    let write_guarantee = if *metric == Metric::LostItems { Some(Property::NoLostAcknowledgedWrites) } else { None };
+    ruled_out_by(metric).into_iter().chain(write_guarantee).collect()
 }
 
-/// The property under whose guarantee a metric is zero.
+/// Returns the property whose guarantee implies that a metric is zero.
 pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
     use Metric::*;
     match metric {
@@ -296,17 +299,21 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
     }
 }
 
-/// Qualifies a bound on `metric` that was met, if it is about losses and omits some. `total` counts each harm.
+/// Returns a caveat for a bound on `metric` that was met, if the metric omits some losses. `total` counts each harm.
 pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
-    let covered: u64 = CheckHarmKind::COVERED_LOSSES.into_iter().map(total).sum();
-    let (omitted, why) = match CheckHarmKind::of_metric(metric)? {
-        CheckHarmKind::LostWrites => (covered, "sees only the final state, and omits"),
+    let hidden: u64 = CheckHarmKind::COVERED_LOSSES.into_iter().map(total).sum();
+    let (omitted, explanation) = match CheckHarmKind::of_metric(metric)? {
+        CheckHarmKind::LostWrites => (hidden, "sees only the final state, and omits"),
         CheckHarmKind::LostItems => {
-            (covered + total(CheckHarmKind::LostWrites), "sees only merges, and omits the items of")
+            (hidden + total(CheckHarmKind::LostWrites), "sees only merges, and omits the items of")
         }
         _ => return None,
     };
     let writes = pluralize(omitted, "lost write");
     let property = Property::NoLostAcknowledgedWrites.name();
-    if omitted > 0 { Some(format!("`{metric}` {why} {writes}; the property `{property}` sees all")) } else { None }
+    if omitted > 0 {
+        Some(format!("`{metric}` {explanation} {writes}; the property `{property}` sees all"))
+    } else {
+        None
+    }
 }

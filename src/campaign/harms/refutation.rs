@@ -1,4 +1,4 @@
-//! Evidence wins: a property that any run of a setting has violated is not guaranteed there, whatever the rules say.
+//! Withdraws a setting's guarantee of a property if any of its runs violated it, regardless of what the rules predict.
 
 use super::guarantees::{Origin, PropertyGuarantee, Reason};
 use super::{CheckHarmKind, ruled_out_by};
@@ -9,17 +9,19 @@ use crate::measure::metrics::SessionGuarantee;
 
 const VIOLATED: &str = "a run has violated it";
 
-/// The counts of events that some property rules out. Runs have most of them even if nothing asks for the property.
+/// Returns each count metric with the property that rules its events out. Runs record most of them even if the property
+/// is not checked.
 pub(crate) fn evidence() -> impl Iterator<Item = (Property, Metric)> {
     let harms = CheckHarmKind::ALL.into_iter().map(|kind| kind.declaration().metric.clone());
     let sessions = SessionGuarantee::ALL.iter().map(|guarantee| Metric::SessionViolations(*guarantee));
-    let all = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
+    let metrics = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
     // The rules guarantee linearizability only where it implies that no read is stale.
-    all.filter_map(|metric| Some((ruled_out_by(&metric)?, metric)))
+    metrics
+        .filter_map(|metric| Some((ruled_out_by(&metric)?, metric)))
         .chain([(Property::Linearizable, Metric::StaleReads)])
 }
 
-/// Whether these counts of one or more runs show a violation of the property.
+/// Returns whether the counts of one or more runs show a violation of the property.
 pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
     evidence().any(|(refuted, metric)| refuted == property && count(&metric) > Some(0.0))
 }

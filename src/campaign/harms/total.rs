@@ -1,4 +1,4 @@
-//! One harm in all runs of a setting. It is a total, since a median hides a harm that comes in fewer than half of the runs.
+//! Totals one harm over the runs of a setting. A median would hide a harm that occurs in fewer than half of the runs.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -10,40 +10,42 @@ use crate::measure::humanize::{pluralize, precise_percent, with_commas};
 use crate::measure::share::exact;
 
 record! {
-    /// One kind of harm in all runs of a setting.
+    /// The total of one kind of harm over all runs of a setting.
     #[derive(Clone, Copy, PartialEq, Debug)]
     #[non_exhaustive]
+    #[doc(alias = "Anomaly")]
     pub struct Harm {
         pub setting: usize,
         pub kind: HarmKind,
         pub total: u64,
-        /// The operations that it could have happened to.
+        /// The number of operations that the harm could have affected.
         pub operations: u64,
-        /// The runs that had any.
+        /// The number of runs in which it occurred.
         pub runs_with: usize,
-        /// The runs that had such operations.
+        /// The number of runs with operations that it could have affected.
         pub runs: usize,
-        /// `total` over `operations`.
+        /// `total` divided by `operations`.
         pub fraction: f64 [Rounded],
-        /// The lower end of its 95 % interval.
+        /// The lower end of the 95 % interval of `fraction`.
         pub low: f64 [Rounded],
-        /// The upper end. If `total` is 0 it bounds the share of runs with any, since one bad run may harm all its operations.
+        /// The upper end. If `total` is 0, it bounds the fraction of affected runs, since one bad run may harm all its
+        /// operations.
         pub high: f64 [Rounded],
     }
     and {
-        /// The total and the runs that had any, in words.
+        /// A description of the total and the number of affected runs.
         text: String,
     }
 }
 
 impl Harm {
-    /// `sample` is the number of real operations that a simulated one stands for.
-    pub(crate) fn of_runs(setting: usize, kind: HarmKind, runs: &[Events], sample: u64) -> Option<Harm> {
+    /// Sums a harm over runs. `sample_factor` is the number of real operations per simulated one.
+    pub(crate) fn of_runs(setting: usize, kind: HarmKind, runs: &[Events], sample_factor: u64) -> Option<Harm> {
         let Events { count: total, operations } = Events::sum(runs);
         if runs.is_empty() {
             return None;
         }
-        let simulated: Vec<Events> = runs.iter().map(|run| run.simulated(sample)).collect();
+        let simulated: Vec<Events> = runs.iter().map(|run| run.simulated(sample_factor)).collect();
         let (fraction, interval) = match total {
             0 => (0.0, Some((0.0, unseen(runs.len())))),
             _ => Some(pooled(&simulated, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
@@ -53,7 +55,8 @@ impl Harm {
         Some(Harm { setting, kind, total, operations, runs_with, runs: runs.len(), fraction, low, high })
     }
 
-    /// Its share. A zero has no interval, since its upper limit is a share of runs and not of operations.
+    /// Returns the fraction as a cell. A zero has no interval, since its upper limit is a fraction of runs, not
+    /// operations.
     pub(crate) fn cell(&self, is_ruled_out: bool) -> Cell {
         let interval = if self.total > 0 && self.runs > 1 { Some((self.low, self.high)) } else { None };
         let zero = if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } };
@@ -63,18 +66,18 @@ impl Harm {
         }
     }
 
-    /// Whether so few runs had this harm that the interval may miss a rare bad run.
+    /// Returns whether so few runs had this harm that the interval may miss a rare bad run.
     pub fn is_rough(&self) -> bool {
         (1..RUNS_WITH_EVENTS_MIN).contains(&self.runs_with)
     }
 
     /// Describes the harm, as in `25,687 lost writes in 42 of 100 runs`. For a count of zero, gives an upper bound on
-    /// the share of affected runs.
+    /// the fraction of affected runs.
     pub fn text(&self) -> String {
         self.qualified_text("")
     }
 
-    /// The text with a `qualifier`, such as ` each`, after the number of runs from which a zero is bounded.
+    /// Like [`Self::text`], but inserts `qualifier`, such as ` each`, after the run count of a zero's upper bound.
     pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
         let runs = pluralize(self.runs, "run");
         match self.total {
@@ -89,12 +92,12 @@ impl Harm {
     }
 }
 
-/// The upper 95 % confidence limit for the share of runs with a problem that none of `runs` runs showed.
+/// Returns the upper 95 % confidence limit for the fraction of runs with a problem that none of `runs` runs showed.
 pub fn unseen(runs: usize) -> f64 {
     exact(0.0, runs as f64).1
 }
 
-/// A warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
+/// Returns a warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
 pub(crate) fn few_seeds(runs: usize) -> Option<String> {
     if runs >= 20 {
         return None;
@@ -102,7 +105,7 @@ pub(crate) fn few_seeds(runs: usize) -> Option<String> {
     Some(format!("Only {}: rare problems may be missed", pluralize(runs, "seed")))
 }
 
-/// A sentence that says how rare a problem must be for `runs` runs to have missed it.
+/// Returns a sentence that says how rare a problem must be for `runs` runs to have missed it.
 pub fn missed_problem_note(runs: usize) -> String {
     let basis = pluralize(runs, "run");
     let one_in = (1.0 / unseen(runs)).round() as u64;

@@ -24,11 +24,11 @@ use crate::measure::{Metric, MetricValue};
 use crate::scenario::show::parts::Parts;
 use crate::scenario::spec::Arrival;
 
-/// What a bound needs and a stored run lacks.
+/// Data that a bound needs but a stored run lacks.
 #[derive(Debug)]
 pub(crate) enum Missing {
     Value(Box<Query>),
-    /// The histogram or the weight by which the value is pooled over runs.
+    /// The histogram or weight needed to pool the value across runs.
     Samples(Box<Query>),
     Property(Property),
     /// The facts that say which properties a run has tested.
@@ -59,8 +59,8 @@ impl<'a> Backfill<'a> {
     /// Fills in the answers, facts and histograms of a run, which must have its whole row.
     pub fn complete(&self, record: &mut Record) -> Result<(), Missing> {
         let checks = Arc::clone(&record.kept.checks);
-        if let Some(why) = record.kept.failed.take() {
-            record.kept = RunSummary::failed(record.kept.setting, record.kept.seed, &checks, why);
+        if let Some(error) = record.kept.failed.take() {
+            record.kept = RunSummary::failed(record.kept.setting, record.kept.seed, &checks, error);
             return Ok(());
         }
 
@@ -77,13 +77,13 @@ impl<'a> Backfill<'a> {
         }
         if let Some(query) = self.campaign.rank_by.as_ref().and_then(RankBy::query) {
             let value = self.poolable_value(query, record)?;
-            // The row may have it only as the answer to an expectation that is now gone.
+            // The row may have had it only as the value for an expectation that has since been removed.
             record.row.asked.push((query.clone(), value));
         }
         Ok(())
     }
 
-    /// Returns a value, and makes sure that the record has its samples and its weight under the same name.
+    /// Returns a query's value, and ensures that the record has its samples and weight under the same query.
     fn poolable_value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
         let value = self.value(query, record)?;
         let Record { row, distributions, .. } = record;
@@ -108,7 +108,7 @@ impl<'a> Backfill<'a> {
         Ok(value)
     }
 
-    /// Returns a value. For a latency percentile, also makes sure that the record has the histogram.
+    /// Returns a query's value. For a latency percentile, also ensures that the record has the histogram.
     fn value(&self, query: &Query, record: &mut Record) -> Result<MetricValue, Missing> {
         let stored = self.parts.stored_name(query);
         let row = &record.row;
@@ -134,7 +134,7 @@ impl<'a> Backfill<'a> {
         })
     }
 
-    /// The latencies of the same operations under another name, such as `during` for the only fault.
+    /// Returns the latencies of the same operations stored under another name, such as `during` for the only fault.
     fn equivalent_pool(&self, percentile: &Percentile, narrow: &Narrow, record: &Record) -> Option<Pool> {
         let distribution = match percentile.metric.distribution()? {
             // A pool also counts the failures.
@@ -180,7 +180,7 @@ impl<'a> Backfill<'a> {
     }
 }
 
-/// The value in a row, or the one that its other numbers imply.
+/// Returns the value stored in a row, or the one that its other values imply.
 fn stored_or_implied(Query { metric, narrow }: &Query, row: &Row) -> Option<MetricValue> {
     if let Some(value) = row.value(metric, narrow) {
         return Some(value);

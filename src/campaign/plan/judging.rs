@@ -1,6 +1,7 @@
-//! Judges the runs of a campaign by all rules of verdicts.
+//! Evaluates a campaign's runs, applying all the rules in `verdicts`.
 //!
-//! If a shrunk scenario no longer fails, the verdict warns that the cause may be other random draws rather than a fix.
+//! If a shrunk scenario no longer fails, the verdict warns that the cause may be different random draws rather than a
+//! fix.
 
 use crate::campaign::advice::answer::answer;
 use crate::campaign::advice::axes::Contender;
@@ -24,15 +25,16 @@ use crate::measure::humanize::truncated_list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
-    /// Judges the expectations. Where a shrunk failure is gone and other draws may be the cause, the verdict says so.
-    pub fn evaluate(&self, kept: &RunSummaries) -> Vec<Judgement> {
-        let mut judgements = self.risks.evaluate(&self.expectations, kept);
-        bound_rule::apply(&self.loaded, &self.expectations, kept, &mut judgements);
-        let of_setting = &|setting| untested::opportunities(kept, setting);
-        Tested { expectations: &self.expectations, of_setting }.qualify(&self.loaded, &mut judgements);
+    /// Evaluates the expectations. If a shrunk failure may have vanished because of different random draws, the verdict
+    /// says so.
+    pub fn evaluate(&self, summaries: &RunSummaries) -> Vec<Judgement> {
+        let mut judgements = self.risks.evaluate(&self.expectations, summaries);
+        bound_rule::apply(&self.loaded, &self.expectations, summaries, &mut judgements);
+        let opportunities = &|setting| untested::opportunities(summaries, setting);
+        Tested { expectations: &self.expectations, of_setting: opportunities }.qualify(&self.loaded, &mut judgements);
         doubts::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
-            if let [run] = kept.of_setting(judgement.setting)
+            if let [run] = summaries.of_setting(judgement.setting)
                 && run.failed.is_none()
                 && let Some(caveat) = self.caveat(run.seed, run.digest)
             {
@@ -42,11 +44,11 @@ impl Campaign {
         judgements
     }
 
-    /// Passes a bound of `--require` that the runs of a setting meet together, if single runs only lack samples.
+    /// Passes a `--require` bound that a setting's pooled runs meet, if the individual runs merely lack samples.
     pub(super) fn pass_by_pooled_runs(
         &self,
         judgements: &mut [Judgement],
-        kept: &RunSummaries,
+        summaries: &RunSummaries,
         contenders: &[Contender],
         evidence: &Evidence,
     ) {
@@ -55,96 +57,100 @@ impl Campaign {
         }
         let answer = LazyCell::new(|| answer(&self.trial(), contenders, evidence, None));
         for judgement in judgements {
-            let number = judgement.expectation as usize;
+            let index = judgement.expectation as usize;
             if judgement.verdict != Verdict::NotJudged
-                || !bound_rule::lacks_only_samples(&self.expectations[number], judgement.setting, kept)
+                || !bound_rule::lacks_only_samples(&self.expectations[index], judgement.setting, summaries)
             {
                 continue;
             }
-            if answer.is_met(number, judgement.setting as usize) {
+            if answer.is_met(index, judgement.setting as usize) {
                 judgement.verdict = Verdict::Held;
                 judgement.because = "met by all runs together; single runs have too few samples".into();
-            } else if !answer.is_missed(number, judgement.setting as usize) {
+            } else if !answer.is_missed(index, judgement.setting as usize) {
                 judgement.because += "; with more --seeds, the runs may meet it together";
             }
         }
     }
 
-    /// Says which runs leave an expectation inconclusive, unless all do.
-    pub(super) fn name_open_runs(&self, judgements: &mut [Judgement], kept: &RunSummaries) {
-        let is_open = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
-        if !judgements.iter().any(is_open) {
+    /// Appends the seeds that leave an expectation inconclusive to its reason, unless all seeds do.
+    pub(super) fn name_open_runs(&self, judgements: &mut [Judgement], summaries: &RunSummaries) {
+        let is_inconclusive = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
+        if !judgements.iter().any(is_inconclusive) {
             return;
         }
-        let mut open_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
-        for runs in kept.by_seed() {
-            for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_open) {
+        let mut inconclusive_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
+        for runs in summaries.by_seed() {
+            for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_inconclusive) {
                 let Some(summary) = runs.of_setting(setting).first() else { continue };
                 let run = JudgedRun { runs: &runs, setting, seed: 0 };
                 if !is_left_out(&self.loaded, &self.expectations[expectation as usize], &run) {
-                    open_seeds.entry((expectation, setting)).or_default().push(summary.seed.to_string());
+                    inconclusive_seeds.entry((expectation, setting)).or_default().push(summary.seed.to_string());
                 }
             }
         }
-        for judgement in judgements.iter_mut().filter(|judgement| is_open(judgement)) {
-            let Some(seeds) = open_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
-            if seeds.len() < kept.of_setting(judgement.setting).len() {
+        for judgement in judgements.iter_mut().filter(|judgement| is_inconclusive(judgement)) {
+            let Some(seeds) = inconclusive_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
+            if seeds.len() < summaries.of_setting(judgement.setting).len() {
                 let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
                 judgement.because += &format!(" ({noun} {})", truncated_list(seeds.iter().map(String::as_str), 3));
             }
         }
     }
 
-    /// The list of what was asked of the runs that have these judgements.
+    /// Builds the checklist for the runs that produced these judgements.
     pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
         const NO_BOUND: &str =
             "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
         let is_choice = self.sampling == Sampling::Choice;
-        let of_sweep = handling_of(judgements);
-        let handling = |number: usize, setting: u32| match &self.expectations[number].subject {
-            _ if is_choice && !self.is_bound(number) => Handling::Beyond(NO_BOUND),
+        let sweep_handling = handling_of(judgements);
+        let handling = |index: usize, setting: u32| match &self.expectations[index].subject {
+            _ if is_choice && !self.is_bound(index) => Handling::Beyond(NO_BOUND),
             // A setting in which a property cannot hold is never chosen.
             Subject::Property { .. } if is_choice => Handling::Judged,
-            _ => of_sweep(number, setting),
+            _ => sweep_handling(index, setting),
         };
-        let without_steps = is_choice.then_some(NO_BOUND);
+        let steps_skip_reason = is_choice.then_some(NO_BOUND);
         let removed = &self.options.left_out[..];
-        Checklist::new(&self.loaded, &self.expectations, &Command { handling: &handling, without_steps, removed })
+        Checklist::new(
+            &self.loaded,
+            &self.expectations,
+            &Command { handling: &handling, without_steps: steps_skip_reason, removed },
+        )
     }
 
-    /// Whether a choice takes all of an expectation as bounds.
-    fn is_bound(&self, number: usize) -> bool {
-        let taken = self.requirements.iter().filter(|requirement| requirement.bound.expectation == number).count();
-        match &self.expectations[number].subject {
-            Subject::Metric { bounds, .. } => taken == bounds.len(),
-            Subject::Property { .. } => taken > 0,
+    /// Returns whether `choose` turns all of an expectation into bounds.
+    fn is_bound(&self, index: usize) -> bool {
+        let bound_count = self.requirements.iter().filter(|requirement| requirement.bound.expectation == index).count();
+        match &self.expectations[index].subject {
+            Subject::Metric { bounds, .. } => bound_count == bounds.len(),
+            Subject::Property { .. } => bound_count > 0,
         }
     }
 
-    /// The decision on one of the judgements of these runs.
-    pub(crate) fn decision(&self, judgement: &Judgement, kept: &RunSummaries) -> Decision {
-        let of_setting = &|setting| untested::opportunities(kept, setting);
-        Tested { expectations: &self.expectations, of_setting }.decision(judgement)
+    /// Returns the decision for one judgement of these runs.
+    pub(crate) fn decision(&self, judgement: &Judgement, summaries: &RunSummaries) -> Decision {
+        let opportunities = &|setting| untested::opportunities(summaries, setting);
+        Tested { expectations: &self.expectations, of_setting: opportunities }.decision(judgement)
     }
 
     /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
-    pub(crate) fn mark_violating(&self, kept: &mut RunSummaries, judgements: &[Judgement]) {
+    pub(crate) fn mark_violating(&self, summaries: &mut RunSummaries, judgements: &[Judgement]) {
         let blamed = |judgement: &Judgement| judgement.broken_by.map(|_| (judgement.expectation, judgement.setting));
-        let broken = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
-        if broken.is_empty() {
+        let violated = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
+        if violated.is_empty() {
             return;
         }
-        let of_seed = |runs: RunSummaries| {
+        let violating_runs = |runs: RunSummaries| {
             let settings = self
                 .evaluate(&runs)
                 .into_iter()
-                .filter_map(|judgement| blamed(&judgement).filter(|key| broken.contains(key)));
+                .filter_map(|judgement| blamed(&judgement).filter(|key| violated.contains(key)));
             settings.filter_map(move |(_, setting)| Some((setting, runs.of_setting(setting).first()?.seed)))
         };
-        kept.violating = kept.by_seed().flat_map(of_seed).collect();
+        summaries.violating = summaries.by_seed().flat_map(violating_runs).collect();
     }
 
-    /// Adds the same caveat to the steps of a run that did not come out as they expect.
+    /// Adds the caveat about shrinking to each step of a run that had an unexpected result.
     pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
         let Some(caveat) = self.caveat(seed, end.digest) else { return };
         let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
@@ -153,7 +159,7 @@ impl Campaign {
         }
     }
 
-    /// Why this run may not be the one that `shrink` saw.
+    /// Returns why this run may differ from the one that `shrink` saw.
     fn caveat(&self, seed: u64, digest: u128) -> Option<String> {
         const ADVICE: &str =
             "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
@@ -177,11 +183,11 @@ impl Campaign {
     }
 }
 
-/// Recognises the files that version 0.1.0 shrank, which name no digest even where they depend on the seed.
+/// Recognises files shrunk by version 0.1.0, which have no digest even if they depend on the seed.
 fn is_shrunk_with_chance(spec: &Spec) -> bool {
-    let borrows = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
-    let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(borrows);
-    let has_own_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());
-    let draws_delays = !matches!(spec.network.within_region, DistSpec::Constant(_)) && !has_own_delays;
+    let reuses_stream = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
+    let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(reuses_stream);
+    let has_fixed_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());
+    let draws_delays = !matches!(spec.network.within_region, DistSpec::Constant(_)) && !has_fixed_delays;
     has_draws || spec.about.starts_with("Broken: ") && (draws_delays || !spec.clients.is_empty())
 }

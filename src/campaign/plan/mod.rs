@@ -1,4 +1,4 @@
-//! The runs that a scenario asks for, and the results of them all.
+//! Plans the runs of a scenario ([`Campaign`]), and combines the finished runs into [`Results`].
 
 pub(crate) mod backfill;
 mod judging;
@@ -42,15 +42,15 @@ use crate::scenario::{Loaded, build};
 pub const MAX_RUNS: u64 = 1_000_000;
 
 record! {
-    /// The options that shape the summary of results, and change no run.
+    /// Options that affect the summary of results but no run.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
     #[non_exhaustive]
     pub struct SummaryOptions {
-        /// The ranking, as `--by` has it.
+        /// The ranking given with `--by`.
         pub by: Option<String> [Sparse],
-        /// The numbers of `--show`.
+        /// The metrics given with `--show`.
         pub show: Vec<String> [Sparse],
-        /// What drills or `--require` have taken out of the user's scenario.
+        /// The items that drills or `--require` removed from the user's scenario.
         pub(crate) left_out: Vec<Omission> [Sparse],
     }
 }
@@ -64,9 +64,9 @@ pub struct Campaign {
     pub expectations: Vec<Expectation>,
     /// What each run must evaluate for the expectations.
     pub(crate) checks: Arc<Checks>,
-    /// `checks` in the shape of released versions. Only their functions fill it and read it.
+    /// `checks` in the form used by released versions. Only their functions set and read it.
     pub wanted: crate::released::shapes::Wanted,
-    /// First and last seed.
+    /// The first and last seed.
     pub seeds: (u64, u64),
     /// How many of these seeds each setting gets.
     pub sampling: Sampling,
@@ -76,7 +76,7 @@ pub struct Campaign {
     pub(crate) rank_by: Option<RankBy>,
     /// Whether there is an answer even for a single setting, a single seed, or bounds that are all properties.
     pub(crate) needs_answer: bool,
-    /// What the user has asked of the summary. The manifest records it, so that a replay can ask the same.
+    /// The user's summary options. The manifest records them so that a replay can use them too.
     pub(crate) options: SummaryOptions,
     /// Differs from the default only while runs of an earlier build are repeated.
     pub(crate) context_hash: ContextHash,
@@ -89,7 +89,7 @@ pub struct Campaign {
 /// The results of all runs of a campaign.
 #[derive(Clone, Debug)]
 pub struct Results {
-    /// The numbers of each run, and distributions by setting.
+    /// The metrics of each run, and the distributions by setting.
     pub folded: Aggregate,
     /// Each run with its digest and its verdicts.
     pub kept: RunSummaries,
@@ -106,7 +106,7 @@ pub struct Results {
     pub(crate) checklist: Checklist,
 }
 
-/// The notices from building a run, and a prediction of overload.
+/// Returns the notices from building a run, plus a prediction of overload.
 fn notices_before_run(config: &RunConfig, built: Vec<String>) -> Vec<Notice> {
     let overload = overload(config).map(|text| Notice::from(text).with_subject(NoticeSubject::OfferedLoad));
     built.into_iter().map(build::typed_notice).chain(overload).collect()
@@ -116,7 +116,7 @@ impl Campaign {
     /// Plans the runs of a scenario. `seeds` gives the first and the last seed; `None` uses the scenario's own.
     ///
     /// # Errors
-    /// An expectation is not supported by this build, or there would be more than [`MAX_RUNS`] runs.
+    /// Fails if this build does not support an expectation, or there would be more than [`MAX_RUNS`] runs.
     pub(crate) fn from_scenario(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let mut campaign = Campaign::without_nines(loaded, seeds)?;
         campaign.risks = Arc::new(Risks::compute(&campaign.loaded, &campaign.expectations)?);
@@ -132,7 +132,7 @@ impl Campaign {
         }
     }
 
-    /// Builds a campaign without estimates of nines and without bounds, for callers that only judge runs.
+    /// Builds a campaign without estimates of nines and without bounds, for callers that only check runs.
     pub(crate) fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
@@ -164,19 +164,19 @@ impl Campaign {
         Ok(campaign)
     }
 
-    /// The setting index and the seed of each run, in order.
+    /// Returns the setting index and seed of each run, in order.
     pub fn jobs(&self) -> Vec<(usize, u64)> {
         let (first, last) = self.seeds;
         let settings = 0..self.loaded.settings.len();
         settings.flat_map(|setting| (first..=last).map(move |seed| (setting, seed))).collect()
     }
 
-    /// The number of seeds that a setting gets at most.
+    /// Returns the maximum number of seeds per setting.
     pub fn budget(&self) -> usize {
         (self.seeds.1 - self.seeds.0) as usize + 1
     }
 
-    /// Whether there is one run only.
+    /// Returns whether the campaign has exactly one run.
     pub fn is_single(&self) -> bool {
         self.loaded.settings.len() == 1 && self.seeds.0 == self.seeds.1
     }
@@ -187,43 +187,43 @@ impl Campaign {
         self
     }
 
-    /// Lets each run record whether its queues grow, so that bounds can be applied to the results later.
+    /// Makes each run record whether its queues grow, so that bounds can be applied to the results later.
     pub(crate) fn record_backlog(&mut self) {
         Arc::make_mut(&mut self.checks).facts.insert(Fact::Backlog);
     }
 
-    /// The properties that the scenario has expectations about in the setting of this number.
+    /// Returns the properties that expectations cover in the setting with this number.
     pub(crate) fn expected_properties(&self, number: u32) -> BTreeSet<Property> {
-        let mut named = BTreeSet::new();
+        let mut expected = BTreeSet::new();
         for expectation in &self.expectations {
             if let Subject::Property { properties, .. } = &expectation.subject
                 && let Some(index) = expectation.settings.iter().position(|setting| *setting == number)
             {
-                named.extend(&properties[index]);
+                expected.extend(&properties[index]);
             }
         }
-        named
+        expected
     }
 
     /// Builds the configuration of one run, and returns it with the notices about it.
     ///
     /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
+    /// Fails if the setting passes validation but cannot be turned into a run.
     pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
         self.config_of(&self.loaded.settings[setting].spec, seed)
     }
 
-    /// As [`Campaign::config`], for a setting with the draws of a check.
+    /// Like [`Campaign::config`], but takes the spec, such as one with a check's random values.
     pub(super) fn config_of(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
         let built = build::run_config(spec, seed, &self.loaded.files);
-        let mut built = built.map_err(|wrong| wrong.join("\n"))?;
+        let mut built = built.map_err(|errors| errors.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice));
         built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
         let config = &mut built.config;
         let shown = &self.loaded.shown;
         [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
-            .map(|all| all.iter().map(ToString::to_string).collect());
+            .map(|queries| queries.iter().map(ToString::to_string).collect());
         config.records_tail = shown.records_tail;
         config.region_totals =
             aggregate::parts::has_regions(config) || shown.numbers.iter().any(|query| query.narrow.region().is_some());
@@ -234,62 +234,63 @@ impl Campaign {
     /// and W by setting, and the distinct notices about the scenario and the runs.
     ///
     /// # Errors
-    /// A setting passes validation but cannot be turned into a run.
+    /// Fails if a setting passes validation but cannot be turned into a run.
     pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
         let (replication, notices) = self.configure_first_runs()?;
         Ok((replication, notices.into_iter().map(|notice| notice.text).collect()))
     }
 
-    /// As [`Campaign::first_runs`], with typed notices.
+    /// Like [`Campaign::first_runs`], but with typed notices.
     pub(crate) fn configure_first_runs(&self) -> Result<(Vec<Replication>, Vec<Notice>), String> {
         let mut notices = self.loaded.typed(&[self.loaded.notices.clone(), self.risks.notices()].concat());
-        let mut known: BTreeSet<String> = notices.iter().map(|notice| notice.text.clone()).collect();
+        let mut seen: BTreeSet<String> = notices.iter().map(|notice| notice.text.clone()).collect();
         let mut replication = Vec::new();
         for setting in 0..self.loaded.settings.len() {
             let (config, built) = self.config(setting, self.seeds.0)?;
-            let more = notices_before_run(&config, built);
+            let run_notices = notices_before_run(&config, built);
             replication.push(Replication::of_setting(&self.loaded.settings[setting].spec, &config));
-            notices.extend(more.into_iter().filter(|notice| known.insert(notice.text.clone())));
+            notices.extend(run_notices.into_iter().filter(|notice| seen.insert(notice.text.clone())));
         }
         Ok((replication, notices))
     }
 
-    /// The notices about the configuration of a setting's first run.
+    /// Returns the notices about the configuration of a setting's first run.
     ///
     /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
+    /// Fails if the setting passes validation but cannot be turned into a run.
     pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<Notice>, InputError> {
         let (config, built) = self.config(setting, self.seeds.0).map_err(InputError::new)?;
         Ok(notices_before_run(&config, built))
     }
 
-    /// Judges the runs that were simulated.
+    /// Evaluates the finished runs and builds the results.
     ///
     /// # Errors
-    /// Rows stored outside memory cannot be read.
+    /// Fails if rows stored outside memory cannot be read.
     pub(crate) fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
-        let mut kept = aggregate.for_verdicts(&self.checks);
-        let mut judgements = self.evaluate(&kept);
-        self.mark_violating(&mut kept, &judgements);
+        let mut summaries = aggregate.for_verdicts(&self.checks);
+        let mut judgements = self.evaluate(&summaries);
+        self.mark_violating(&mut summaries, &judgements);
         let evidence = self.evidence_in(&aggregate).map_err(|error| error.to_string())?;
         let unrecovered = advice::evidence::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
-        self.pass_by_pooled_runs(&mut judgements, &kept, &contenders, &evidence);
-        self.name_open_runs(&mut judgements, &kept);
+        self.pass_by_pooled_runs(&mut judgements, &summaries, &contenders, &evidence);
+        self.name_open_runs(&mut judgements, &summaries);
         let mut advice =
             Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial(), self.needs_answer);
-        let of_samples = doubts::notices(&self.loaded, &self.expectations, &kept, &judgements);
-        let mut notices: Vec<_> = of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
+        let sampling_notices = doubts::notices(&self.loaded, &self.expectations, &summaries, &judgements);
+        let mut notices: Vec<_> =
+            sampling_notices.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)).collect();
         notices.extend(
             advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
-        notices.extend(under_way::notices(&self.loaded, &self.expectations, &kept, &judgements));
+        notices.extend(under_way::notices(&self.loaded, &self.expectations, &summaries, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
             checklist: self.checklist(&judgements),
             folded: aggregate,
-            kept,
+            kept: summaries,
             judgements,
             frontier,
             advice,
@@ -303,17 +304,17 @@ impl Campaign {
     /// Extracts the per-run measurements on which the advice is based.
     ///
     /// # Errors
-    /// Rows stored outside memory cannot be read.
+    /// Fails if rows stored outside memory cannot be read.
     pub(crate) fn evidence_in(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
         Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.questions(), self.trial().tail)
     }
 
-    /// The procedure that judges the settings by the bounds: after each round for `choose`, and once for any other
+    /// Returns the test of settings against bounds, which runs after each round for `choose` and once for any other
     /// sweep.
     pub fn trial(&self) -> Trial<'_> {
-        let analyses =
+        let schedule =
             if self.sampling == Sampling::Choice { self.sampling.analyses(self.budget()) } else { Vec::new() };
-        Trial::new(&self.requirements, self.loaded.settings.len(), analyses)
+        Trial::new(&self.requirements, self.loaded.settings.len(), schedule)
     }
 
     fn questions(&self) -> Questions<'_> {
@@ -322,7 +323,8 @@ impl Campaign {
 }
 
 impl Results {
-    /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
+    /// Returns the overall verdict. For `choose`, it is a pass if some setting meets the bounds, and a violation if all
+    /// fail.
     pub(crate) fn verdict(&self) -> Status {
         self.checklist.status(match self.advice.answer.as_ref() {
             _ if self.kept.failures().next().is_some() => Status::Failed,
@@ -331,7 +333,7 @@ impl Results {
         })
     }
 
-    /// The overall verdict, as result files spell it.
+    /// Returns the overall verdict as it appears in result files.
     pub fn status(&self) -> &'static str {
         self.verdict().key()
     }

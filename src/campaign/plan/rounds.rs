@@ -1,4 +1,4 @@
-//! Chooses the runs of the next round of a sweep, by its rule of [`Sampling`] and the results so far.
+//! Chooses the runs of a sweep's next round, from its [`Sampling`] rule and the results so far.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,17 +23,17 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    /// The setting index and the seed of each run that must finish before the next decision. Empty when the sweep is
-    /// over.
+    /// Returns the setting index and seed of each run that must finish before the next decision. Empty when the sweep
+    /// is over.
     pub fn next(&mut self, campaign: &Campaign, aggregate: &Aggregate) -> io::Result<Vec<(usize, u64)>> {
         let settings = campaign.loaded.settings.len();
-        let analyses = campaign.sampling.analyses(campaign.budget());
-        // A round that was begun is completed first.
-        let begun = |setting: usize| {
+        let schedule = campaign.sampling.analyses(campaign.budget());
+        // Complete any round in progress first.
+        let progress = |setting: usize| {
             let seeds = aggregate.runs_of(setting as u32).count();
-            (seeds, analyses.iter().copied().find(|analysis| *analysis >= seeds).unwrap_or(campaign.budget()))
+            (seeds, schedule.iter().copied().find(|analysis| *analysis >= seeds).unwrap_or(campaign.budget()))
         };
-        let (done, mut wanted): (Vec<usize>, Vec<usize>) = (0..settings).map(begun).unzip();
+        let (done, mut wanted): (Vec<usize>, Vec<usize>) = (0..settings).map(progress).unzip();
         match campaign.sampling {
             Sampling::Fixed => {}
             _ if done != wanted => {}
@@ -52,12 +52,12 @@ impl Rounds {
         if campaign.sampling != Sampling::Choice || self.load_contenders(campaign).is_err() {
             return 0;
         }
-        // Seeds ascend, so the last one of each setting stays.
-        let left: BTreeMap<usize, u64> = round.map(|(setting, seed)| (setting, campaign.seeds.1 - seed)).collect();
+        // Seeds ascend, so the map keeps the last one of each setting.
+        let remaining: BTreeMap<usize, u64> = round.map(|(setting, seed)| (setting, campaign.seeds.1 - seed)).collect();
         let mut by_load: BTreeMap<&str, u64> = BTreeMap::new();
         for cases in candidates(&self.contenders) {
-            let most = by_load.entry(&self.contenders[cases[0]].load).or_default();
-            *most = cases.iter().filter_map(|setting| left.get(setting)).sum::<u64>().max(*most);
+            let max_remaining = by_load.entry(&self.contenders[cases[0]].load).or_default();
+            *max_remaining = cases.iter().filter_map(|setting| remaining.get(setting)).sum::<u64>().max(*max_remaining);
         }
         by_load.values().sum::<u64>() as usize
     }
@@ -81,24 +81,24 @@ impl Rounds {
     fn confirm(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
         self.catch_up(campaign, aggregate)?;
         self.load_contenders(campaign)?;
-        let trial = campaign.trial();
+        let test = campaign.trial();
         let ranking = Ranking::new(&self.contenders, &self.evidence, campaign.rank_by.as_ref());
         let mut loads: BTreeMap<&str, Vec<Vec<usize>>> = BTreeMap::new();
         for cases in candidates(&self.contenders) {
             loads.entry(&self.contenders[cases[0]].load).or_default().push(cases);
         }
-        for mut rivals in loads.into_values() {
-            sort::by(&mut rivals, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
-            let judge = |setting: &usize| (*setting, trial.judge(&self.evidence.settings[*setting]));
-            let verdicts = rivals.iter().map(|cases| cases.iter().map(judge).collect::<Vec<_>>());
-            let mut open = verdicts.filter(|cases| {
+        for mut competitors in loads.into_values() {
+            sort::by(&mut competitors, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
+            let evaluate = |setting: &usize| (*setting, test.judge(&self.evidence.settings[*setting]));
+            let verdicts = competitors.iter().map(|cases| cases.iter().map(evaluate).collect::<Vec<_>>());
+            let mut viable = verdicts.filter(|cases| {
                 cases.iter().all(|(_, verdict)| verdict.fit == Fit::Meets || verdict.next_analysis.is_some())
             });
-            let first = open.next();
+            let first = viable.next();
             // Candidates without a rank come last, and any of them may turn out to be the best.
-            let has_unranked = rivals.iter().any(|cases| ranking.lacks_samples(cases[0]));
-            let all = first.iter().cloned().chain(open.take(if has_unranked { usize::MAX } else { 0 }));
-            let unranked = all
+            let has_unranked = competitors.iter().any(|cases| ranking.lacks_samples(cases[0]));
+            let considered = first.iter().cloned().chain(viable.take(if has_unranked { usize::MAX } else { 0 }));
+            let unranked = considered
                 .flatten()
                 .filter(|(setting, verdict)| ranking.lacks_samples(*setting) && verdict.next_analysis.is_some());
             let unranked = Vec::from_iter(unranked);
@@ -121,16 +121,17 @@ impl Rounds {
             self.evidence.pool(aggregate, setting, campaign.questions(), campaign.trial().tail)?;
         }
         let Evidence { settings, latencies, .. } = &self.evidence;
-        let needs_seeds = |at: usize| {
-            SettingPrecision::new(at, &settings[at], &latencies[at], &campaign.requirements, target).needs_seeds()
+        let needs_seeds = |setting: usize| {
+            SettingPrecision::new(setting, &settings[setting], &latencies[setting], &campaign.requirements, target)
+                .needs_seeds()
         };
-        // An expectation that compares settings needs the same seeds of both.
-        let compares = campaign
+        // An expectation that compares settings needs the same seeds in both.
+        let compares_settings = campaign
             .expectations
             .iter()
             .any(|expectation| matches!(expectation.subject, Subject::Metric { versus: Some(_), .. }));
-        let all_go_on = compares && (0..seeds.len()).any(needs_seeds);
-        for (_, seeds) in seeds.iter_mut().enumerate().filter(|(at, _)| all_go_on || needs_seeds(*at)) {
+        let extend_all = compares_settings && (0..seeds.len()).any(needs_seeds);
+        for (_, seeds) in seeds.iter_mut().enumerate().filter(|(setting, _)| extend_all || needs_seeds(*setting)) {
             *seeds = (*seeds + PRECISION_STEP).min(campaign.budget());
         }
         Ok(())

@@ -4,7 +4,7 @@ use dynamo_sim::Results;
 use serde_json::Value as Json;
 
 use super::program::without_overrides;
-use super::{folder, one_line, printed, root, status};
+use super::{assert_one_with_terms, folder, one_line, printed, root, status, summary_notices};
 
 /// A run of the program.
 pub struct FileRun {
@@ -36,6 +36,12 @@ impl FileRun {
     pub fn must_say_in_detail(&self, words: &str) -> &FileRun {
         assert!(self.details.contains(words), "no {words:?} in: {}", self.details);
         self
+    }
+
+    /// Asserts that exactly one notice has all terms, and that it is printed.
+    #[track_caller]
+    pub fn must_warn(&self, terms: &[&str]) -> &FileRun {
+        self.must_say(&assert_one_with_terms(summary_notices(&self.summary), terms))
     }
 
     #[track_caller]

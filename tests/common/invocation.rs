@@ -4,7 +4,9 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
-use super::{Folder, folder, one_line, printed, read, root, status, tested_program};
+use super::{
+    Folder, assert_one_with_terms, folder, one_line, printed, read, root, status, summary_notices, tested_program,
+};
 
 /// What a command has left.
 pub struct Invocation {
@@ -49,6 +51,12 @@ impl Invocation {
     pub fn must_not_say(&self, words: &str) -> &Invocation {
         assert!(!self.screen.contains(words), "{words:?} in: {}", self.screen);
         self
+    }
+
+    /// Asserts that exactly one notice has all terms, and that it is printed.
+    #[track_caller]
+    pub fn must_warn(&self, terms: &[&str]) -> &Invocation {
+        self.must_say(&assert_one_with_terms(summary_notices(&self.summary()), terms))
     }
 
     #[track_caller]

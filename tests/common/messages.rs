@@ -1,0 +1,102 @@
+//! Checks the names, values and keywords in a message without depending on the sentence around them.
+
+use std::process::Output;
+
+use serde_json::Value as Json;
+
+use super::refused;
+
+/// Introduces a suggested name or value. Tests that expect no suggestion share it with tests that expect one.
+pub const DID_YOU_MEAN: &str = "did you mean";
+
+/// Whether `term` occurs in `message` other than as part of a longer word or number: `3` is not in `n3` or `3.5`.
+pub fn has_term(message: &str, term: &str) -> bool {
+    message
+        .match_indices(term)
+        .any(|(start, _)| is_boundary(message, start) && is_boundary(message, start + term.len()))
+}
+
+/// Whether the byte offset is outside of every word and number.
+fn is_boundary(message: &str, offset: usize) -> bool {
+    let before: Vec<char> = message[..offset].chars().rev().take(2).collect();
+    let after: Vec<char> = message[offset..].chars().take(2).collect();
+    !continues_token(&before, &after) && !continues_token(&after, &before)
+}
+
+/// Whether the characters on one side of an offset continue the word or number on the other. Both are nearest first.
+fn continues_token(token: &[char], rest: &[char]) -> bool {
+    let is_word = |character: &char| character.is_alphanumeric() || *character == '_';
+    match (token, rest) {
+        ([last, ..], ['.' | ',', next]) => last.is_ascii_digit() && next.is_ascii_digit(),
+        ([last, ..], [next, ..]) => is_word(last) && is_word(next),
+        ([], _) | (_, []) => false,
+    }
+}
+
+/// Whether the message [has](has_term) all terms, in any order.
+pub fn has_terms(message: &str, terms: &[&str]) -> bool {
+    terms.iter().all(|term| has_term(message, term))
+}
+
+#[track_caller]
+pub fn assert_terms(message: &str, terms: &[&str]) {
+    for term in terms {
+        assert!(has_term(message, term), "no {term:?} in: {message}");
+    }
+}
+
+/// Counts the messages, lines or sentences that have all terms.
+pub fn count_with_terms<T: AsRef<str>>(messages: impl IntoIterator<Item = T>, terms: &[&str]) -> usize {
+    messages.into_iter().filter(|message| has_terms(message.as_ref(), terms)).count()
+}
+
+/// Asserts that exactly one of the messages, lines or sentences has all terms, and returns it.
+#[track_caller]
+pub fn assert_one_with_terms<T: AsRef<str>>(messages: impl IntoIterator<Item = T>, terms: &[&str]) -> String {
+    let messages: Vec<String> = messages.into_iter().map(|message| message.as_ref().to_string()).collect();
+    let matching: Vec<&String> = messages.iter().filter(|message| has_terms(message, terms)).collect();
+    assert_eq!(matching.len(), 1, "messages with {terms:?} among {messages:#?}");
+    matching[0].clone()
+}
+
+/// Asserts that the first error is at `location`, such as `x.json:3:26: cluster.nodes`, and that its reason has all
+/// terms. `errors` has one error per line.
+#[track_caller]
+pub fn assert_first_error(errors: &str, location: &str, terms: &[&str]) {
+    let first = errors.lines().next().unwrap_or_default();
+    let Some(reason) = first.strip_prefix(&format!("{location}: ")) else {
+        panic!("the first error is not at {location}: {errors:?}");
+    };
+    assert_terms(reason, terms);
+}
+
+/// Like [`assert_first_error`], and asserts that there is no other error.
+#[track_caller]
+pub fn assert_only_error(errors: &str, location: &str, terms: &[&str]) {
+    assert_first_error(errors, location, terms);
+    assert_eq!(errors.lines().count(), 1, "{errors}");
+}
+
+/// Asserts that a command was [`refused`] with exit status 2, and that its message contains all parts.
+#[track_caller]
+pub fn assert_usage_error(output: &Output, parts: &[&str]) {
+    assert!(!parts.is_empty(), "nothing would be checked");
+    for part in parts {
+        refused(output, 2, part);
+    }
+}
+
+/// The notices in a `summary.json`.
+#[track_caller]
+pub fn summary_notices(summary: &Json) -> Vec<String> {
+    serde_json::from_value(summary["notices"].clone()).expect("a summary lists its notices")
+}
+
+/// The notices that a `summary.json` lists under a kind or subject, such as `gap` or `offered_load`.
+#[track_caller]
+pub fn summary_notices_of_kind(summary: &Json, kind: &str) -> Vec<String> {
+    match &summary["notice_kinds"][kind] {
+        Json::Null => Vec::new(),
+        notices => serde_json::from_value(notices.clone()).expect("a list of notices"),
+    }
+}

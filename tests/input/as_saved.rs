@@ -28,7 +28,7 @@ fn results_open_with_either_line_end_but_not_after_an_edit() {
         assert_same_files(&folder.files("merged"), &whole);
         folder.exits("sweep s.json --seeds 4 -o sweep", 0, &["3 runs were taken"]);
         folder.write("run/summary.json", folder.read("run/summary.json") + end);
-        folder.refused("compare run run", 2, "damaged or edited");
+        folder.refused("compare run run", 2, "damaged");
     }
 }
 

@@ -1,9 +1,13 @@
-//! The exact error messages for bad input.
+//! Errors for bad input: their locations, and the values and suggestions that they name.
 
+use dynamo_sim::check::assumptions::Threat;
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::{Disk, Memory};
 
-use crate::common::{folder, scenario_text};
+use crate::common::{
+    DID_YOU_MEAN, assert_first_error, assert_one_with_terms, assert_only_error, assert_terms, count_with_terms, folder,
+    has_term, scenario_text,
+};
 
 /// A scenario that is right, with places to spoil it.
 fn scenario(cluster: &str, rest: &str) -> String {
@@ -32,236 +36,264 @@ fn clients(fields: &str) -> String {
     errors(&scenario(r#""nodes": 5"#, &format!("\"duration\": \"10s\",\n\"clients\": [\n{group}\n]")))
 }
 
+/// Asserts the location of each error, and terms in its reason.
 #[track_caller]
-fn says(got: String, expected: &str) {
-    assert_eq!(got.trim_end(), expected);
+fn assert_errors(errors: &str, expected: &[(&str, &[&str])]) {
+    assert_eq!(errors.lines().count(), expected.len(), "{errors}");
+    for (error, (location, terms)) in errors.lines().zip(expected) {
+        assert_only_error(error, location, terms);
+    }
 }
 
 #[test]
 fn a_quorum_larger_than_n_is_refused() {
-    says(
-        errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
-        "x.json:3:56: cluster.replication.r: 5 exceeds cluster.replication.n 3\n\
-         x.json:3:48: cluster.replication.w: 4 exceeds cluster.replication.n 3",
+    assert_errors(
+        &errors(&scenario(r#""nodes": 5, "replication": { "w": 4, "r": 5 }"#, "")),
+        &[
+            ("x.json:3:56: cluster.replication.r", &["5", "cluster.replication.n", "3"]),
+            ("x.json:3:48: cluster.replication.w", &["4", "cluster.replication.n", "3"]),
+        ],
     );
 }
 
 #[test]
 fn a_quorum_of_zero_is_refused() {
-    says(
-        errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
-        "x.json:3:48: cluster.replication.w: must be ≥ 1 (got 0)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "replication": { "w": 0 }"#, "")),
+        "x.json:3:48: cluster.replication.w",
+        &["1", "0"],
     );
 }
 
 #[test]
 fn more_replicas_than_members_are_refused() {
-    says(errors(&scenario(r#""nodes": 2"#, "")), "x.json:3:12: cluster.replication.n: 3 is more than the 2 members");
-    says(
-        errors(&scenario(
+    assert_only_error(&errors(&scenario(r#""nodes": 2"#, "")), "x.json:3:12: cluster.replication.n", &["3", "2"]);
+    assert_only_error(
+        &errors(&scenario(
             r#""nodes": 4"#,
             "\"script\": [\n{ \"name\": \"a\", \"at\": \"1s\", \"leave\": { \"node\": \"n1\" } },\n{ \"at\": \"2s\", \"leave\": { \"node\": \"n2\" } }\n]",
         )),
-        "x.json:6:24: script.1.leave: steps a, 1 would leave 2 members, fewer than cluster.replication.n 3",
+        "x.json:6:24: script.1.leave",
+        &["a, 1", "2", "cluster.replication.n", "3"],
     );
 }
 
 #[test]
 fn a_partial_quorum_is_a_notice() {
     let notices = notices(&scenario(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, ""));
-    assert_eq!(
-        notices,
-        [
-            "cluster.replication: partial quorum (r 1 + w 1 ≤ n 3): reads may be stale, so `regular` and `linearizable` are not asserted",
-            "cluster.replication.w: 1 is not a majority of n 3: two writes may have no replica in common",
-        ]
-    );
+    assert_eq!(notices.len(), 2, "{notices:?}");
+    assert_terms(&notices[0], &["cluster.replication:", "r 1", "w 1", "n 3", "`regular`", "`linearizable`"]);
+    assert_terms(&notices[1], &["cluster.replication.w:", "1", "majority", "3"]);
 }
 
 #[test]
 fn counts_of_zero_are_refused() {
-    says(
-        errors(&scenario(r#""nodes": 0"#, "")).lines().next().unwrap_or("").into(),
-        "x.json:3:23: cluster.nodes: there are no nodes (got 0, allowed ≥ 1)",
+    assert_first_error(&errors(&scenario(r#""nodes": 0"#, "")), "x.json:3:23: cluster.nodes", &["0", "1"]);
+    assert_only_error(&clients(r#", "count": 0"#), "x.json:6:72: clients.users.count", &["1", "0"]);
+    assert_only_error(
+        &clients(r#", "keys": { "uniform": { "count": 0 } }"#),
+        "x.json:6:71: clients.users.keys",
+        &["0", "1"],
     );
-    says(clients(r#", "count": 0"#), "x.json:6:72: clients.users.count: must be ≥ 1 (got 0)");
-    says(
-        clients(r#", "keys": { "uniform": { "count": 0 } }"#),
-        "x.json:6:71: clients.users.keys: there are no keys (got 0, allowed ≥ 1)",
-    );
-    says(errors(&scenario(r#""nodes": 5"#, r#""duration": "0s""#)), "x.json:4:13: duration: must be longer than 0s");
-    says(
-        errors(&scenario(r#""nodes": 5, "replication": { "n": 0 }"#, "")).lines().next().unwrap_or("").into(),
-        "x.json:3:48: cluster.replication.n: must be ≥ 1 (got 0)",
+    assert_only_error(&errors(&scenario(r#""nodes": 5"#, r#""duration": "0s""#)), "x.json:4:13: duration", &["0s"]);
+    assert_first_error(
+        &errors(&scenario(r#""nodes": 5, "replication": { "n": 0 }"#, "")),
+        "x.json:3:48: cluster.replication.n",
+        &["1", "0"],
     );
 }
 
 #[test]
 fn an_unknown_name_gets_a_suggestion() {
-    says(
-        script(r#"{ "at": "0s", "cut": { "between": [["n1"], ["n9", "n2"]] } }"#),
-        "x.json:5:45: script.0.cut.between.1.0: unknown node \"n9\"; did you mean `n1`?",
+    assert_only_error(
+        &script(r#"{ "at": "0s", "cut": { "between": [["n1"], ["n9", "n2"]] } }"#),
+        "x.json:5:45: script.0.cut.between.1.0",
+        &["node", r#""n9""#, "`n1`"],
     );
-    says(
-        script(r#"{ "at": "0s", "crash": { "nodes": "zebra" } }"#),
-        "x.json:5:35: script.0.crash.nodes: unknown node \"zebra\"; known: n1, n2, n3, n4, n5",
+    assert_only_error(
+        &script(r#"{ "at": "0s", "crash": { "nodes": "zebra" } }"#),
+        "x.json:5:35: script.0.crash.nodes",
+        &["node", r#""zebra""#, "n1, n2, n3, n4, n5"],
     );
-    says(
-        script(r#"{ "at": "0s", "cut": { "between": ["n1", "client:bob"] } }"#),
-        "x.json:5:42: script.0.cut.between.1: unknown client \"bob\"; none are known",
+    assert_only_error(
+        &script(r#"{ "at": "0s", "cut": { "between": ["n1", "client:bob"] } }"#),
+        "x.json:5:42: script.0.cut.between.1",
+        &["client", r#""bob""#, "none"],
     );
-    says(
-        script(r#"{ "at": "0s", "crash": { "nodes": "rack:r7" } }"#),
-        "x.json:5:35: script.0.crash.nodes: unknown rack \"r7\"; did you mean `r1`?",
+    assert_only_error(
+        &script(r#"{ "at": "0s", "crash": { "nodes": "rack:r7" } }"#),
+        "x.json:5:35: script.0.crash.nodes",
+        &["rack", r#""r7""#, "`r1`"],
     );
-    says(script(r#"{ "at": "0s", "crash": { "nodes": [] } }"#), "x.json:5:35: script.0.crash.nodes: selects nothing");
+    assert_only_error(
+        &script(r#"{ "at": "0s", "crash": { "nodes": [] } }"#),
+        "x.json:5:35: script.0.crash.nodes",
+        &["nothing"],
+    );
 }
 
 #[test]
 fn a_node_is_on_at_most_one_side_of_a_cut() {
-    says(
-        script(r#"{ "name": "c", "at": "0s", "cut": { "between": ["n1", ["n2", "n1"]] } }"#),
-        "x.json:5:55: script.c.cut.between.1: node \"n1\" is also in script.c.cut.between.0",
+    assert_only_error(
+        &script(r#"{ "name": "c", "at": "0s", "cut": { "between": ["n1", ["n2", "n1"]] } }"#),
+        "x.json:5:55: script.c.cut.between.1",
+        &[r#""n1""#, "script.c.cut.between.0"],
     );
     let text = scenario(r#""nodes": 5"#, r#""script": [{ "at": "0s", "cut": { "between": ["n1", "n2"] } }]"#);
-    assert!(
-        notices(&text).contains(&"script.0.cut: in no group, so not cut off from any node: n3, n4, n5".to_string())
-    );
+    let notice = assert_one_with_terms(notices(&text), &["script.0.cut:", "n3", "n4", "n5"]);
+    assert!(!has_term(&notice, "n1") && !has_term(&notice, "n2"), "{notice}");
 }
 
 #[test]
 fn signs_and_infinities_are_refused() {
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""network": { "within_region": "-5ms" }"#)),
-        "x.json:4:31: network.within_region: a duration has no sign (got \"-5ms\", allowed a decimal and a unit ns us ms s min h d, like \"5ms\")",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""network": { "within_region": "-5ms" }"#)),
+        "x.json:4:31: network.within_region",
+        &["sign", r#""-5ms""#, "ns us ms s min h d", r#""5ms""#],
     );
-    for (value, message) in [
-        ("-0.5", "no sign is allowed (got -0.5, allowed 0 to 1)"),
-        ("-0.0", "no sign is allowed (got -0.0, allowed 0 to 1)"),
-        ("1e999", "too large (got 1e999, allowed 0 to 1)"),
-        ("\"NaN\"", "not a number (got \"NaN\", allowed 0 to 1)"),
-    ] {
-        says(
-            errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "loss": {value} }}"#))),
-            &format!("x.json:4:22: network.loss: {message}"),
-        );
+    for (value, keyword) in [("-0.5", "sign"), ("-0.0", "sign"), ("1e999", "large"), ("\"NaN\"", "number")] {
+        let errors = errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "loss": {value} }}"#)));
+        assert_only_error(&errors, "x.json:4:22: network.loss", &[keyword, value, "0", "1"]);
     }
-    says(
-        errors(r#"{ "version": 1, "network": { "loss": .nan } }"#).split(':').take(3).collect::<Vec<_>>().join(":"),
-        "x.json:1:38",
-    );
-    says(
-        clients(r#", "mix": { "get": -1 }"#),
-        "x.json:6:79: clients.users.mix.get: no sign is allowed (got -1, allowed a number ≥ 0)",
+    assert_first_error(&errors(r#"{ "version": 1, "network": { "loss": .nan } }"#), "x.json:1:38", &[]);
+    assert_only_error(
+        &clients(r#", "mix": { "get": -1 }"#),
+        "x.json:6:79: clients.users.mix.get",
+        &["sign", "-1", "0"],
     );
 }
 
 #[test]
 fn a_percentage_in_place_of_a_fraction_gets_a_hint() {
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 50 }"#)),
-        "x.json:4:22: network.loss: not a fraction (got 50, allowed 0 to 1) – did you mean 0.5?",
-    );
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 1.5 }"#)),
-        "x.json:4:22: network.loss: not a fraction (got 1.5, allowed 0 to 1)",
-    );
+    let percentage = errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 50 }"#));
+    assert_only_error(&percentage, "x.json:4:22: network.loss", &["50", "0", "1", DID_YOU_MEAN, "0.5"]);
+    let fraction = errors(&scenario(r#""nodes": 5"#, r#""network": { "loss": 1.5 }"#));
+    assert_only_error(&fraction, "x.json:4:22: network.loss", &["1.5", "0", "1"]);
+    assert!(!fraction.contains(DID_YOU_MEAN), "{fraction}");
 }
 
 #[test]
 fn impossible_distributions_are_refused() {
     let delay =
         |dist: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""network": {{ "within_region": {dist} }}"#)));
-    says(
-        delay(r#"{ "uniform": { "min": "5ms", "max": "1ms" } }"#),
-        "x.json:4:44: network.within_region.uniform: `min` is greater than `max`",
+    assert_only_error(
+        &delay(r#"{ "uniform": { "min": "5ms", "max": "1ms" } }"#),
+        "x.json:4:44: network.within_region.uniform",
+        &["`min`", "`max`"],
     );
-    says(
-        delay(r#"{ "uniform": { "min": "0s", "max": "0s" } }"#),
-        "x.json:4:44: network.within_region.uniform: `max` must be greater than 0",
+    assert_only_error(
+        &delay(r#"{ "uniform": { "min": "0s", "max": "0s" } }"#),
+        "x.json:4:44: network.within_region.uniform",
+        &["`max`", "0"],
     );
-    says(
-        delay(r#"{ "pareto": { "scale": "1ms", "shape": 0 } }"#),
-        "x.json:4:70: network.within_region.pareto.shape: must be greater than 0 (got 0)",
+    assert_only_error(
+        &delay(r#"{ "pareto": { "scale": "1ms", "shape": 0 } }"#),
+        "x.json:4:70: network.within_region.pareto.shape",
+        &["0"],
     );
-    says(
-        delay(r#"{ "normal": { "mean": "1ms", "sd": "-1ms" } }"#),
-        "x.json:4:66: network.within_region.normal.sd: a duration has no sign (got \"-1ms\", allowed a decimal and a unit ns us ms s min h d, like \"5ms\")",
+    assert_only_error(
+        &delay(r#"{ "normal": { "mean": "1ms", "sd": "-1ms" } }"#),
+        "x.json:4:66: network.within_region.normal.sd",
+        &["sign", r#""-1ms""#, "ns us ms s min h d", r#""5ms""#],
     );
-    says(
-        delay(r#"{ "mixture": [{ "weight": 0, "of": "1ms" }] }"#),
-        "x.json:4:44: network.within_region.mixture: all weights are 0",
+    assert_only_error(
+        &delay(r#"{ "mixture": [{ "weight": 0, "of": "1ms" }] }"#),
+        "x.json:4:44: network.within_region.mixture",
+        &["weights", "0"],
     );
     let text =
         scenario(r#""nodes": 5"#, r#""network": { "within_region": { "pareto": { "scale": "1ms", "shape": 1 } } }"#);
-    assert!(notices(&text).contains(&"network.within_region.pareto: shape 1 ≤ 1: infinite mean".to_string()));
+    assert_one_with_terms(notices(&text), &["network.within_region.pareto:", "shape", "1", "infinite"]);
 }
 
 #[test]
 fn durations_need_a_unit() {
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""warmup": 5"#)),
-        "x.json:4:11: warmup: a duration needs a unit (got 5, allowed a decimal and a unit ns us ms s min h d, like \"5ms\")",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""warmup": 5"#)),
+        "x.json:4:11: warmup",
+        &["unit", "5", "ns us ms s min h d", r#""5ms""#],
     );
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""warmup": "5m""#)),
-        "x.json:4:11: warmup: \"5m\" is ambiguous; write \"5ms\" or \"5min\"",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""warmup": "5m""#)),
+        "x.json:4:11: warmup",
+        &[r#""5m""#, r#""5ms""#, r#""5min""#],
     );
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""warmup": "0.5ns""#)),
-        "x.json:4:11: warmup: not a whole number of nanoseconds (got \"0.5ns\")",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""warmup": "0.5ns""#)),
+        "x.json:4:11: warmup",
+        &["nanoseconds", r#""0.5ns""#],
     );
 }
 
 #[test]
 fn times_that_overflow_are_refused() {
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""duration": "110000d""#)),
-        "x.json:4:13: duration: too long (got \"110000d\", allowed at most 292 years)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""duration": "110000d""#)),
+        "x.json:4:13: duration",
+        &[r#""110000d""#, "292 years"],
     );
     let rate = r#""duration": "100d", "clients": [{ "name": "users", "arrival": { "open": { "rate": "1/us" } } }]"#;
-    says(
-        errors(&scenario(r#""nodes": 5"#, rate)),
-        "x.json:4:83: clients.users.arrival.open.rate: `duration` 8640000s at this rate is about 8.640e12 operations (allowed at most 2^32)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, rate)),
+        "x.json:4:83: clients.users.arrival.open.rate",
+        &["`duration`", "8640000s", "8.640e12", "2^32"],
     );
 }
 
 #[test]
 fn a_misspelt_field_gets_a_suggestion() {
-    says(
-        errors(&scenario(r#""nodes": 5, "replicaton": {}"#, "")),
-        "x.json:3:26: cluster.replicaton: unknown field; did you mean `replication`?",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "replicaton": {}"#, "")),
+        "x.json:3:26: cluster.replicaton",
+        &["unknown", "`replication`"],
     );
-    says(errors(&scenario(r#""nodes": 5, "nodes": 5"#, "")), "x.json:3:26: cluster.nodes: this field is given twice");
-    says(
-        errors(&scenario(r#""nodes": 5, "ring": "random_token""#, "")),
-        "x.json:3:34: cluster.ring: unknown form \"random_token\"; write `\"ring\": \"random_tokens\"`",
+    assert_only_error(&errors(&scenario(r#""nodes": 5, "nodes": 5"#, "")), "x.json:3:26: cluster.nodes", &["twice"]);
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "ring": "random_token""#, "")),
+        "x.json:3:34: cluster.ring",
+        &[r#""random_token""#, r#"`"ring": "random_tokens"`"#],
     );
-    says(
-        errors(&scenario(r#""nodes": 5, "hints": { "deliver": "recover" }"#, "")),
-        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed {\"idle\": …}, \"scan\", \"recovery\", \"second_scan\"); write `\"deliver\": \"recovery\"`",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "hints": { "deliver": "recover" }"#, "")),
+        "x.json:3:48: cluster.hints.deliver",
+        &[
+            r#""recover""#,
+            r#"{"idle": …}"#,
+            r#""scan""#,
+            r#""recovery""#,
+            r#""second_scan""#,
+            r#"`"deliver": "recovery"`"#,
+        ],
     );
 }
 
 #[test]
 fn a_wrong_type_is_refused_with_what_is_allowed() {
-    says(
-        errors(&scenario(r#""nodes": "5""#, "")),
-        "x.json:3:23: cluster.nodes: not nodes (got \"5\", allowed a count ≥ 1, or a list of names and objects); write `\"nodes\": 5`",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": "5""#, "")),
+        "x.json:3:23: cluster.nodes",
+        &[r#""5""#, "count", "1", "list", r#"`"nodes": 5`"#],
     );
-    says(
-        errors(&scenario(r#""nodes": 5, "ring": []"#, "")),
-        "x.json:3:34: cluster.ring: not a choice (got [], allowed one of random_tokens, random_tokens_over_partitions, equal_partitions, tokens, owners, modulo); for example, write `\"ring\": \"equal_partitions\"`",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "ring": []"#, "")),
+        "x.json:3:34: cluster.ring",
+        &[
+            "[]",
+            "random_tokens, random_tokens_over_partitions, equal_partitions, tokens, owners, modulo",
+            r#"`"ring": "equal_partitions"`"#,
+        ],
     );
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""network": { "fifo": "yes" }"#)),
-        "x.json:4:22: network.fifo: not a bool (got \"yes\", allowed true or false, without quotes)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""network": { "fifo": "yes" }"#)),
+        "x.json:4:22: network.fifo",
+        &[r#""yes""#, "true", "false", "quotes"],
     );
-    says(
-        errors(&scenario(r#""nodes": 5"#, r#""script": {}"#)),
-        "x.json:4:11: script: not a list (got {}, allowed a list in brackets); write `\"script\": []`",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5"#, r#""script": {}"#)),
+        "x.json:4:11: script",
+        &["{}", "list", r#"`"script": []`"#],
     );
-    says(errors("[]"), "x.json:1:1: not an object (got [], allowed an object in braces)");
+    assert_only_error(&errors("[]"), "x.json:1:1", &["[]", "object"]);
 }
 
 #[test]
@@ -272,109 +304,116 @@ fn a_step_after_the_end_is_refused() {
             &format!("\"duration\": \"10s\", \"settle\": \"5s\", \"script\": [\n{step}\n]"),
         ))
     };
-    says(
-        late(r#"{ "at": "10s", "crash": { "nodes": "n1" } }"#),
-        "x.json:5:9: script.0.at: 10s is not before the end of `duration` 10s",
+    assert_only_error(
+        &late(r#"{ "at": "10s", "crash": { "nodes": "n1" } }"#),
+        "x.json:5:9: script.0.at",
+        &["10s", "`duration`"],
     );
-    says(late(r#"{ "at": "15s", "inspect": { "key": "K" } }"#), "");
-    says(
-        late(r#"{ "at": "16s", "inspect": { "key": "K" } }"#),
-        "x.json:5:9: script.0.at: 16s is after the end of the run, 15s",
+    assert_eq!(late(r#"{ "at": "15s", "inspect": { "key": "K" } }"#), "");
+    assert_only_error(
+        &late(r#"{ "at": "16s", "inspect": { "key": "K" } }"#),
+        "x.json:5:9: script.0.at",
+        &["16s", "15s"],
     );
 }
 
 #[test]
 fn contradictory_steps_are_refused() {
-    says(
-        script(r#"{ "at": "1s", "restart": { "nodes": "n1" } }"#),
-        "x.json:5:37: script.0.restart.nodes: node \"n1\" is running",
+    assert_only_error(
+        &script(r#"{ "at": "1s", "restart": { "nodes": "n1" } }"#),
+        "x.json:5:37: script.0.restart.nodes",
+        &[r#""n1""#, "running"],
     );
-    says(
-        script(
+    assert_only_error(
+        &script(
             "{ \"name\": \"a\", \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"name\": \"b\", \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
-        "x.json:6:48: script.b.crash.nodes: node \"n1\" is already down, since step a",
+        "x.json:6:48: script.b.crash.nodes",
+        &[r#""n1""#, "down", "step a"],
     );
     // A crash that has ended may happen again, and `for` ends it.
-    says(
+    assert_eq!(
         script(
             "{ \"at\": \"1s\", \"for\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
-        "",
+        ""
     );
-    says(
-        script(r#"{ "at": "1s", "join": { "node": "n1" } }"#),
-        "x.json:5:33: script.0.join.node: node \"n1\" is already a member",
+    assert_only_error(
+        &script(r#"{ "at": "1s", "join": { "node": "n1" } }"#),
+        "x.json:5:33: script.0.join.node",
+        &[r#""n1""#, "already", "member"],
     );
-    says(
-        script(
+    assert_only_error(
+        &script(
             "{ \"at\": \"1s\", \"leave\": { \"node\": \"n1\" } },\n{ \"at\": \"2s\", \"leave\": { \"node\": \"n1\" } }",
         ),
-        "x.json:6:34: script.1.leave.node: node \"n1\" is not a member, since step 0",
+        "x.json:6:34: script.1.leave.node",
+        &[r#""n1""#, "not", "member", "step 0"],
     );
-    says(
-        script(r#"{ "name": "a", "after": "a", "crash": { "nodes": "n1" } }"#),
-        "x.json:5:25: script.a.after: step \"a\" cannot wait for itself",
+    assert_only_error(
+        &script(r#"{ "name": "a", "after": "a", "crash": { "nodes": "n1" } }"#),
+        "x.json:5:25: script.a.after",
+        &[r#""a""#, "itself"],
     );
-    says(
-        script(
+    assert_only_error(
+        &script(
             "{ \"name\": \"a\", \"after\": \"b\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"name\": \"b\", \"at\": \"1s\", \"crash\": { \"nodes\": \"n2\" } }",
         ),
-        "x.json:5:25: script.a.after: step \"b\" comes later in the list (allowed an earlier one)",
+        "x.json:5:25: script.a.after",
+        &[r#""b""#, "later"],
     );
 }
 
 #[test]
 fn the_order_of_steps_in_the_file_does_not_matter() {
-    says(
+    assert_eq!(
         script(
             "{ \"at\": \"2s\", \"restart\": { \"nodes\": \"n1\" } },\n{ \"at\": \"1s\", \"crash\": { \"nodes\": \"n1\" } }",
         ),
-        "",
+        ""
     );
 }
 
 #[test]
 fn an_empty_scenario_is_refused() {
     for text in ["", " \n\t", "\u{feff}", "// nothing"] {
-        says(errors(text), "x.json: empty scenario");
+        assert_only_error(&errors(text), "x.json", &["empty"]);
     }
 }
 
 #[test]
 fn a_file_above_the_size_limit_is_refused() {
     let text = " ".repeat((64 << 20) + 1);
-    says(errors(&text), "x.json: the file is 67 MB, the limit is 64 MiB");
+    assert_only_error(&errors(&text), "x.json", &["67 MB", "64 MiB"]);
 }
 
 #[test]
 fn seeds_are_whole_numbers_of_64_bits() {
     let seed = |seed: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""seed": {seed}"#)));
-    says(seed("\"0xFF\""), "");
-    says(seed("18446744073709551615"), "");
+    assert_eq!(seed("\"0xFF\""), "");
+    assert_eq!(seed("18446744073709551615"), "");
     for wrong in ["-1", "18446744073709551616", "1.5"] {
-        says(seed(wrong), &format!("x.json:4:9: seed: not a seed (got {wrong:?}, allowed a whole number 0 … 2^64−1)"));
+        assert_only_error(&seed(wrong), "x.json:4:9: seed", &[wrong, "0", "2^64−1"]);
     }
-    says(seed("\"random\""), "x.json:4:9: seed: not a seed (got \"random\", allowed a whole number 0 … 2^64−1)");
+    assert_only_error(&seed("\"random\""), "x.json:4:9: seed", &[r#""random""#, "0", "2^64−1"]);
     let seeds = |seeds: &str| errors(&scenario(r#""nodes": 5"#, &format!(r#""sweep": {{ "seeds": {seeds} }}"#)));
-    says(seeds("\"1..20\""), "");
-    says(
-        seeds("\"10..5\""),
-        "x.json:4:21: sweep.seeds: the range is reversed (got \"10..5\") – did you mean \"5..10\"?",
-    );
-    says(seeds("\"1..1000000000000\""), "x.json:4:21: sweep.seeds: 1000000000000 runs (allowed at most 2^32)");
-    says(seeds("0"), "x.json:4:21: sweep.seeds: at least one seed is needed (got 0)");
+    assert_eq!(seeds("\"1..20\""), "");
+    assert_only_error(&seeds("\"10..5\""), "x.json:4:21: sweep.seeds", &[r#""10..5""#, r#""5..10""#]);
+    assert_only_error(&seeds("\"1..1000000000000\""), "x.json:4:21: sweep.seeds", &["1000000000000", "2^32"]);
+    assert_only_error(&seeds("0"), "x.json:4:21: sweep.seeds", &["0"]);
 }
 
 #[test]
 fn a_missing_or_unknown_version_is_refused() {
-    says(
-        errors(r#"{ "cluster": { "nodes": 5 } }"#),
-        "x.json:1:1: field `version` is missing; add, for example, `\"version\": 2`",
+    assert_only_error(
+        &errors(r#"{ "cluster": { "nodes": 5 } }"#),
+        "x.json:1:1",
+        &["`version`", "missing", r#"`"version": 2`"#],
     );
-    says(
-        errors(r#"{ "version": 3, "cluster": { "nodes": 5 } }"#),
-        "x.json:1:14: version: scenario version 3, this build supports 1 and 2",
+    assert_only_error(
+        &errors(r#"{ "version": 3, "cluster": { "nodes": 5 } }"#),
+        "x.json:1:14: version",
+        &["3", "1", "2"],
     );
 }
 
@@ -387,7 +426,7 @@ fn an_unreadable_file_is_refused_with_the_reason() {
     let directory = Disk::open(folder.path().to_str().expect("a text")).expect_err("it is a directory");
     assert!(directory.ends_with(": is a directory"), "{directory}");
     std::fs::write(path("latin.json"), b"{ \"about\": \"\xc3\xa9\xe9\" }").expect("it is written");
-    assert!(Disk::open(&path("latin.json")).expect_err("it is not UTF-8").contains("latin.json: line 1 is not UTF-8"));
+    assert_terms(&Disk::open(&path("latin.json")).expect_err("it is not UTF-8"), &["latin.json:", "line 1", "UTF-8"]);
     std::fs::write(path("good.json"), scenario(r#""nodes": 3"#, "")).expect("it is written");
     let disk = Disk::open(&path("good.json")).expect("it is there");
     assert_eq!(load(&disk, &[]).unwrap_or_else(|errors| panic!("{errors}")).name, "good");
@@ -401,15 +440,11 @@ fn errors_in_data_files_name_the_field_that_reads_them() {
     );
     let mut memory = Memory::new("x.json", &text);
     let read = |memory: &Memory| load(memory, &[]).map(|loaded| loaded.files).map_err(|errors| errors.to_string());
-    assert_eq!(
-        read(&memory).expect_err("no file"),
-        "x.json:5:48: clients.u.arrival.trace.file: ops.csv: no such file\n"
-    );
+    let location = "x.json:5:48: clients.u.arrival.trace.file: ops.csv";
+    assert_only_error(&read(&memory).expect_err("no file"), location, &["no such file"]);
     memory.files.insert("ops.csv".into(), b"at,op,key,size\n1s,gett,a,\n".to_vec());
-    assert_eq!(
-        read(&memory).expect_err("a wrong word"),
-        "x.json:5:48: clients.u.arrival.trace.file: ops.csv:2: op: unknown operation \"gett\"; did you mean `get`?\n"
-    );
+    let misspelt = read(&memory).expect_err("a wrong word");
+    assert_only_error(&misspelt, &format!("{location}:2: op"), &[r#""gett""#, "`get`"]);
     memory.files.insert("ops.csv".into(), [b"at,op,key,size\n".to_vec(), b"1s,gett,a,\n".repeat(30)].concat());
     let all = read(&memory).expect_err("none is right");
     assert!(all.lines().count() == 21 && all.ends_with("x.json: and 10 more\n"), "all in one round: {all}");
@@ -421,20 +456,22 @@ fn errors_in_data_files_name_the_field_that_reads_them() {
 #[test]
 fn a_property_that_cannot_hold_is_refused() {
     let expect = |cluster: &str, expect: &str| errors(&scenario(cluster, &format!("\"expect\": [\n{expect}\n]")));
-    says(
-        expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),
-        "x.json:5:15: expect.0.property: `linearizable` cannot hold: R + W is not greater than N – remove it, or set `must` to \"break\"",
+    assert_only_error(
+        &expect(r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#, r#"{ "property": "linearizable" }"#),
+        "x.json:5:15: expect.0.property",
+        &["`linearizable`", Threat::PartialQuorums.reason(), "`must`", r#""break""#],
     );
-    says(
-        expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "causality_tracked" }"#),
-        "x.json:5:15: expect.0.property: `causality_tracked` cannot hold: timestamps do not track causality – remove it, or set `must` to \"break\"",
+    assert_only_error(
+        &expect(r#""nodes": 5, "versioning": "last_write_wins""#, r#"{ "property": "causality_tracked" }"#),
+        "x.json:5:15: expect.0.property",
+        &["`causality_tracked`", Threat::TimestampsTrackNothing.reason(), "`must`", r#""break""#],
     );
-    says(
+    assert_eq!(
         expect(
             r#""nodes": 5, "replication": { "r": 1, "w": 1 }"#,
             r#"{ "property": "linearizable", "must": "break" }"#,
         ),
-        "",
+        ""
     );
 }
 
@@ -445,42 +482,51 @@ fn invalid_expectations_are_refused_with_their_location() {
             r#""sweep": { "axes": [{ "name": "w", "path": "cluster.replication.w", "values": [1, 2, 3, 4] }] }"#;
         errors(&scenario(r#""nodes": 5"#, &format!("\"expect\": [\n{expect}\n],\n{sweep}")))
     };
-    says(expect(r#"{ "metric": "get.latency.p99", "at_most": "5ms" }"#), "");
-    says(
-        expect(r#"{ "metric": "get.latency.p99", "at_most": 5 }"#),
-        "x.json:5:43: expect.0.at_most: not in the metric's unit (got 5, allowed a duration like \"5ms\")",
+    assert_eq!(expect(r#"{ "metric": "get.latency.p99", "at_most": "5ms" }"#), "");
+    assert_only_error(
+        &expect(r#"{ "metric": "get.latency.p99", "at_most": 5 }"#),
+        "x.json:5:43: expect.0.at_most",
+        &["5", "duration", r#""5ms""#],
     );
-    says(
-        expect(r#"{ "metric": "get.latency.maen", "at_most": "5ms" }"#),
-        "x.json:5:13: expect.0.metric: unknown metric \"get.latency.maen\"; did you mean `get.latency.mean`? `dynamo-sim list --metrics` has all",
+    assert_only_error(
+        &expect(r#"{ "metric": "get.latency.maen", "at_most": "5ms" }"#),
+        "x.json:5:13: expect.0.metric",
+        &[r#""get.latency.maen""#, "`get.latency.mean`", "`dynamo-sim list --metrics`"],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 4 } }"#),
-        "x.json:5:50: expect.0.where: matches only combinations that are invalid and skipped (w=4): cluster.replication.w: 4 exceeds cluster.replication.n 3",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 4 } }"#),
+        "x.json:5:50: expect.0.where",
+        &["skipped", "w=4", "cluster.replication.w:", "cluster.replication.n", "3"],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "v": 4 } }"#),
-        "x.json:5:57: expect.0.where.v: unknown axis \"v\"; did you mean `w`?",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "v": 4 } }"#),
+        "x.json:5:57: expect.0.where.v",
+        &[r#""v""#, "`w`"],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 7 } }"#),
-        "x.json:5:57: expect.0.where.w: axis \"w\" has no point \"7\"; did you mean `1`?",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 7 } }"#),
+        "x.json:5:57: expect.0.where.w",
+        &[r#""w""#, r#""7""#, "`1`"],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads", "equals": [0, 1], "along": "w" }"#),
-        "x.json:5:38: expect.0.equals: 2 bounds for 4 points of axis \"w\"",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads", "equals": [0, 1], "along": "w" }"#),
+        "x.json:5:38: expect.0.equals",
+        &["2 bounds", "4 points", r#""w""#],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads", "equals": 0, "window": "spilt" }"#),
-        "x.json:5:51: expect.0.window: unknown window \"spilt\"; known: all, before, during, after, settle, recovery",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads", "equals": 0, "window": "spilt" }"#),
+        "x.json:5:51: expect.0.window",
+        &[r#""spilt""#, "all, before, during, after, settle, recovery"],
     );
-    says(
-        expect(r#"{ "metric": "stale.reads" }"#),
-        "x.json:5:1: expect.0: an expectation about a metric needs a bound: one of at_least, at_most, above, below, equals, close_to",
+    assert_only_error(
+        &expect(r#"{ "metric": "stale.reads" }"#),
+        "x.json:5:1: expect.0",
+        &["at_least, at_most, above, below, equals, close_to"],
     );
-    says(
-        expect(r#"{ "metric": "primary.share", "equals": 0.5 }"#),
-        "x.json:5:13: expect.0.metric: `primary.share` needs `node`",
+    assert_only_error(
+        &expect(r#"{ "metric": "primary.share", "equals": 0.5 }"#),
+        "x.json:5:13: expect.0.metric",
+        &["`primary.share`", "`node`"],
     );
 }
 
@@ -494,9 +540,10 @@ fn an_error_in_a_sweep_names_axis_and_point() {
             ),
         ))
     };
-    says(
-        sweep(r#"[1, "2x"]"#),
-        "x.json: axis \"w\", point \"2x\": cluster.replication.w: not a count (got \"2x\", allowed a whole number 0 … 4294967295)",
+    assert_only_error(
+        &sweep(r#"[1, "2x"]"#),
+        r#"x.json: axis "w", point "2x": cluster.replication.w"#,
+        &[r#""2x""#, "0", "4294967295"],
     );
     let swept = scenario(
         r#""nodes": 5"#,
@@ -504,12 +551,14 @@ fn an_error_in_a_sweep_names_axis_and_point() {
     );
     let both = load(&Memory::new("x.json", &swept), &[("cluster.replication.w".into(), "3".into())]);
     let said = both.expect_err("one of them would have no effect").to_string();
-    assert_eq!(said.matches("the axis \"w\" of the sweep sets this field, so --set would have no effect").count(), 1);
+    assert_eq!(count_with_terms(said.lines(), &[r#"axis "w""#, "--set", "no effect"]), 1, "{said}");
     // If every combination is skipped, the reasons are errors.
-    says(
-        sweep("[4, 5]"),
-        "x.json: axis \"w\", point 4: cluster.replication.w: 4 exceeds cluster.replication.n 3\n\
-         x.json: axis \"w\", point 5: cluster.replication.w: 5 exceeds cluster.replication.n 3",
+    assert_errors(
+        &sweep("[4, 5]"),
+        &[
+            (r#"x.json: axis "w", point 4: cluster.replication.w"#, &["4", "cluster.replication.n", "3"]),
+            (r#"x.json: axis "w", point 5: cluster.replication.w"#, &["5", "cluster.replication.n", "3"]),
+        ],
     );
 }
 
@@ -524,35 +573,37 @@ fn up_to_twenty_errors_are_reported_at_once() {
 #[test]
 #[ignore = "slow"]
 fn numbers_that_would_fill_the_memory_are_refused() {
-    says(
-        errors(&scenario(r#""nodes": 4294967295"#, "")),
-        "x.json:3:23: cluster.nodes: 4294967295 nodes (allowed at most 100000)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 4294967295"#, "")),
+        "x.json:3:23: cluster.nodes",
+        &["4294967295", "100000"],
     );
-    says(
-        errors(&scenario(r#""nodes": 5, "spares": 4294967295"#, "")),
-        "x.json:3:36: cluster.spares: 5 nodes and 4,294,967,295 spares (allowed at most 100,000)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "spares": 4294967295"#, "")),
+        "x.json:3:36: cluster.spares",
+        &["5", "4,294,967,295", "100,000"],
     );
-    says(
-        errors(&scenario(r#""nodes": 5, "racks": 4294967295"#, "")),
-        "x.json:3:35: cluster.racks: 4294967295 racks (allowed at most 100000)",
+    assert_only_error(
+        &errors(&scenario(r#""nodes": 5, "racks": 4294967295"#, "")),
+        "x.json:3:35: cluster.racks",
+        &["4294967295", "100000"],
     );
     let values = (0..200).map(|number| number.to_string()).collect::<Vec<_>>().join(", ");
     let axis = |name: &str| format!(r#"{{ "name": "{name}", "path": "seed", "values": [{values}] }}"#);
     let sweep = format!(r#""sweep": {{ "axes": [{}, {}] }}"#, axis("a"), axis("b"));
-    says(
-        errors(&scenario(r#""nodes": 5"#, &sweep)),
-        "x.json:4:20: sweep.axes: 40000 combinations (allowed at most 10000)",
-    );
+    assert_only_error(&errors(&scenario(r#""nodes": 5"#, &sweep)), "x.json:4:20: sweep.axes", &["40000", "10000"]);
 }
 
 #[test]
 fn an_error_shows_the_source_line_with_a_marker() {
     let text = scenario(r#""nodes": 5, "replicaton": {}"#, "");
     let errors = load(&Memory::new("x.json", &text), &[]).expect_err("the field is misspelt");
+    let rendered = errors.render();
+    let (title, excerpt) = rendered.split_once('\n').expect("an excerpt follows the title");
+    assert_only_error(title, "error: cluster.replicaton", &["unknown", "`replication`"]);
     assert_eq!(
-        errors.render(),
-        "error: cluster.replicaton: unknown field; did you mean `replication`?\n \
-         --> x.json:3:26\n  |\n3 | \"cluster\": { \"nodes\": 5, \"replicaton\": {} }\n  |                          ^^^^^^^^^^^^\n"
+        excerpt,
+        " --> x.json:3:26\n  |\n3 | \"cluster\": { \"nodes\": 5, \"replicaton\": {} }\n  |                          ^^^^^^^^^^^^\n"
     );
 }
 

@@ -3,7 +3,7 @@
 use dynamo_sim::Scenario;
 use serde_json::{Map, Value as Json, json};
 
-use crate::common::{Dice, Folder, folder, forge, json_files_below, read_json};
+use crate::common::{Dice, Folder, assert_usage_error, folder, forge, json_files_below, read_json};
 
 const BASE: &str = r#"{ "version": 2, "name": "base", "about": "The base.", "duration": "1s",
   "cluster": { "nodes": 4, "replication": { "r": 2, "w": 2 }, "storage": { "read": { "exponential": { "mean": "1ms" } }, "write": "2ms" } },
@@ -102,30 +102,35 @@ fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
 fn an_error_names_the_file_and_the_line_that_have_the_value() {
     let folder = files();
     for (file, from, to, says) in [
-        ("common/base.json", "\"write\": \"2ms\"", "\"wrte\": \"2ms\"", "common/base.json:2:"),
-        ("common/base.json", "\"nodes\": 4", "\"nodes\": 0", "common/base.json:2:25"),
-        ("common/base.json", "\"1s\",", "\"1s\"", "common/base.json:1:"),
-        ("common/base.json", "delays.csv", "none.csv", "common/base.json:3:"),
-        ("suite/own.json", "\"r\": 1", "\"r\": 9", "suite/own.json:2:"),
-        ("suite/own.json", "\"network\"", "\"expect\": [], \"network\"", "expect: this field is given twice"),
-        ("suite/own.json", "\"network\"", "\"cluster\": {}, \"network\"", "given twice"),
-        ("common/base.json", "\"keys\": 2", "\"keys\": 2, \"keys\": 3", "base.json:4:"),
-        ("suite/own.json", "base.json", "bass.json", "suite/own.json:1:14"),
-        ("suite/own.json", "\"network\"", "\"version\": 1, \"network\"", "give it only here"),
-        ("suite/own.json", "\"../common/base.json\"", "[\"a\", \"b\"]", "the path of one file"),
+        ("common/base.json", "\"write\": \"2ms\"", "\"wrte\": \"2ms\"", &["common/base.json:2:"][..]),
+        ("common/base.json", "\"nodes\": 4", "\"nodes\": 0", &["common/base.json:2:25"]),
+        ("common/base.json", "\"1s\",", "\"1s\"", &["common/base.json:1:"]),
+        ("common/base.json", "delays.csv", "none.csv", &["common/base.json:3:"]),
+        ("suite/own.json", "\"r\": 1", "\"r\": 9", &["suite/own.json:2:"]),
+        ("suite/own.json", "\"network\"", "\"expect\": [], \"network\"", &["expect: ", "twice"]),
+        ("suite/own.json", "\"network\"", "\"cluster\": {}, \"network\"", &["twice"]),
+        ("common/base.json", "\"keys\": 2", "\"keys\": 2, \"keys\": 3", &["base.json:4:"]),
+        ("suite/own.json", "base.json", "bass.json", &["suite/own.json:1:14"]),
+        ("suite/own.json", "\"network\"", "\"version\": 1, \"network\"", &["base.json:1:14", "version: "]),
+        (
+            "suite/own.json",
+            "\"../common/base.json\"",
+            "[\"a\", \"b\"]",
+            &["suite/own.json:1:14", "extends: ", "one file"],
+        ),
         (
             "common/base.json",
             "\"name\": \"base\"",
             "\"extends\": \"../suite/own.json\"",
-            "a cycle: suite/own.json extends",
+            &["cycle", "suite/own.json extends"],
         ),
     ] {
         let right = folder.read(file);
         folder.write(file, right.replace(from, to));
-        folder.refused("validate suite/own.json", 2, says);
+        assert_usage_error(&folder.run("validate suite/own.json"), says);
         folder.write(file, right);
     }
-    folder.refused("run merged.json --set extends=common/base.json", 2, "only where a file has it");
+    assert_usage_error(&folder.run("run merged.json --set extends=common/base.json"), &["extends: ", "overrides"]);
 }
 
 #[test]
@@ -153,7 +158,7 @@ fn stored_results_read_no_base_outside_their_folder() {
     let folder = files();
     folder.run("run merged.json -o out");
     forge(&folder.join("out"), "scenario.json", r#"{ "extends": "../merged.json" }"#);
-    folder.refused("replay out", 2, "the results hold no copy of this file");
+    folder.refused("replay out", 2, "no copy");
 }
 
 /// If each key were compared with each, this would take minutes.

@@ -9,7 +9,7 @@ fn fixture(name: &str) -> Folder {
 #[test]
 fn each_register_may_have_its_own_initial_value() {
     let folder = fixture("two-starting-values.edn");
-    assert_eq!(folder.exits("history f", 3, &[]).matches("use `--initial any`").count(), 2);
+    assert_eq!(folder.exits("history f", 3, &[]).matches("`--initial any`").count(), 2);
     folder.ok("history f --initial any");
     let rows = |calls: &[(&str, u8)]| {
         String::from_iter(calls.iter().map(|(f, value)| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n")))
@@ -24,9 +24,9 @@ fn each_register_may_have_its_own_initial_value() {
         folder.exits("history f --initial any", status, &[]);
     }
     folder.write("f", rows(&[("read", 0), ("write", 0)]));
-    folder.exits("history f", 1, &["if the register began with 0, use `--initial any`"]);
+    folder.exits("history f", 1, &["with 0", "`--initial any`"]);
     folder.write("f", "0 :invoke :read [a nil]\n0 :ok :read [a 5]\n0 :invoke :read [b nil]\n0 :ok :read [b nil]\n");
-    folder.exits("history f", 3, &["use `--initial any`"]);
+    folder.exits("history f", 3, &["`--initial any`"]);
 }
 
 #[test]

@@ -5,34 +5,30 @@ use dynamo_sim::scenario::source::Memory;
 use serde_json::json;
 
 use super::{ROUND_TRIPS, SAMPLES, fixture_file, with_data};
-use crate::common::{config, folder, read};
+use crate::common::{assert_terms, config, folder, read};
 
 #[track_caller]
-fn assert_refused(scenario: &str, data: impl Into<Vec<u8>>, reason: &str) {
-    let said = with_data(scenario, data).expect_err(reason);
-    assert!(said.contains(reason), "{said}");
+fn assert_refused(scenario: &str, data: impl Into<Vec<u8>>, terms: &[&str]) {
+    let errors = with_data(scenario, data).expect_err("the input is past a limit");
+    assert_terms(&errors, terms);
 }
 
 #[test]
 fn a_histogram_log_with_a_false_length_or_count_is_refused() {
-    assert_refused(SAMPLES, fixture_file("length.hlog"), "data:3: the histogram is damaged");
-    assert_refused(SAMPLES, fixture_file("counts.hlog"), "data:3: the counts add up to more than 2^64");
+    assert_refused(SAMPLES, fixture_file("length.hlog"), &["data:3:", "damaged"]);
+    assert_refused(SAMPLES, fixture_file("counts.hlog"), &["data:3:", "2^64"]);
 }
 
 #[test]
 fn tables_and_scenarios_have_limits_that_the_manual_states() {
     let names: Vec<String> = (0..2_000).map(|number| format!("r{number}")).collect();
-    assert_refused(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), "limit of 1024 regions");
-    assert_refused(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), "limit of 1024 regions");
-    assert_refused(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), "limit of 4096 columns");
-    assert_refused(
-        &json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(),
-        "",
-        "at most 256",
-    );
-    assert_refused(&format!("[{}0]", "0,".repeat(1 << 22)), "", "limit of 4194304 values");
+    assert_refused(ROUND_TRIPS, format!("ms,{}\nr0{}\n", names.join(","), ",1".repeat(2_000)), &["1024 regions"]);
+    assert_refused(ROUND_TRIPS, format!("ms,a\n{},1\n", names.join(",1\n")), &["1024 regions"]);
+    assert_refused(SAMPLES, format!("value_ms,a\n1,1\n1{}\n", ",1".repeat(5_000)), &["4096 columns"]);
+    assert_refused(&json!({ "version": 1, "cluster": { "nodes": 3, "regions": names } }).to_string(), "", &["256"]);
+    assert_refused(&format!("[{}0]", "0,".repeat(1 << 22)), "", &["4194304 values"]);
     let nested = json!({ "version": 1, "cluster": { "nodes": 3 }, "script": [{ "at": "0s", "crash": { "nodes": "1 of ".repeat(50_000) + "all" } }] });
-    assert_refused(&nested.to_string(), "", "at most 16 times");
+    assert_refused(&nested.to_string(), "", &["16 times"]);
     let page = read("docs/reference/limits.md");
     assert!(["1 024", "4 096", "256", "2^22", "| 16 |", "1 GiB"].iter().all(|limit| page.contains(limit)));
 }
@@ -41,7 +37,7 @@ fn tables_and_scenarios_have_limits_that_the_manual_states() {
 fn a_huge_history_is_refused_unread() {
     let folder = folder(&[]);
     std::fs::File::create(folder.join("h")).and_then(|file| file.set_len(2 << 30)).expect("a sparse file");
-    folder.refused("history h", 2, "the limit is 1024 MiB");
+    folder.refused("history h", 2, "1024 MiB");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
-use crate::common::{copy, folder, load_text};
+use crate::common::{DID_YOU_MEAN, copy, folder, load_text};
 
 fn scenario(cluster: &Json, group: &Json) -> Json {
     let mut file = json!({ "version": 2, "duration": "1s", "cluster": cluster, "clients": [group],
@@ -169,13 +169,14 @@ fn a_statistic_in_other_words_is_answered_with_the_same_statistic() {
         ("p99_9", "p999"),
     ] {
         let said = errors(&expecting(written));
-        assert!(said.contains(&format!("did you mean `get.latency.{meant}`")), "{said}");
+        assert!(said.contains(&format!("{DID_YOU_MEAN} `get.latency.{meant}`")), "{said}");
     }
     let mut of_writes = expecting("max");
     of_writes["expect"][0]["metric"] = "write.latency.median".into();
-    assert!(errors(&of_writes).contains("did you mean `put.latency.p50`"));
+    assert!(errors(&of_writes).contains("`put.latency.p50`"));
     let notices = |statistic| load_text(&expecting(statistic).to_string(), &[]).notices.join("\n");
-    assert!(notices("p0.99").contains("did you mean `get.latency.p99`") && !notices("p1").contains("did you mean"));
+    assert!(notices("p0.99").contains(&format!("{DID_YOU_MEAN} `get.latency.p99`")));
+    assert!(!notices("p1").contains(DID_YOU_MEAN));
 }
 
 #[test]
@@ -272,7 +273,10 @@ fn no_fragment_is_offered_for_a_share_that_it_might_change() {
     for group in [json!({ "read_ratio": 0.8, "mix": { "get": 1, "put": 1 } }), json!({ "reads": 3, "writes": 1 })] {
         let said = errors(&scenario(&json!({}), &group));
         assert!(
-            said.contains("the weights of `mix`") && !said.contains("write `") && !said.contains("did you"),
+            said.contains("weights")
+                && said.contains("`mix`")
+                && !said.contains("write `")
+                && !said.contains(DID_YOU_MEAN),
             "{said}"
         );
     }

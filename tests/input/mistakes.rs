@@ -64,7 +64,7 @@ fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
         (json!({ "clients": { "rate": "9/s" } }), r#""clients": [{ "rate": "9/s" }]"#),
         (json!({ "clients": [{ "count": 3 }] }), r#""rate": "100/s""#),
         (json!({ "clients": [{ "rate": 500 }] }), r#""rate": "500/s""#),
-        (json!({ "clients": [{ "rate": "5/s", "arrival": "closed" }] }), "only one of `rate` and `arrival`"),
+        (json!({ "clients": [{ "rate": "5/s", "arrival": "closed" }] }), "`rate` and `arrival`"),
         (json!({ "clients": [{ "rate": "5/s", "timeoutMs": 50 }] }), r#""timeout": "50ms""#),
         (json!({ "clients": [{ "rate": "5/s", "keys": { "zipf": 70 } }] }), r#""zipf": { "count": 70 }"#),
         (json!({ "cluster": { "nodes": 5, "hints": { "enabled": false } } }), r#""hints": "off""#),

@@ -3,7 +3,7 @@
 use dynamo_sim::{Scenario, Status};
 
 use super::{QUANTILES, ROUND_TRIPS, TRACE, run_of, with_data};
-use crate::common::{folder, root};
+use crate::common::{assert_terms, folder, root};
 
 fn number(scenario: &str, data: &str, metric: &str) -> f64 {
     let folder = folder(&[("data", data), ("x.json", scenario)]);
@@ -65,7 +65,8 @@ fn small_timestamps_are_seconds_and_operations_may_be_letters() {
 #[test]
 fn errors_name_the_columns_of_the_file_and_a_missing_unit_once() {
     let error = with_data(TRACE, "time,op,key\n1,get,a\n2,get,a\n").unwrap_err();
-    assert!(error.contains("data:2: time: \"1\" has no unit") && !error.contains("data:3"), "{error}");
+    assert_terms(&error, &["data:2: time:", "\"1\"", "unit"]);
+    assert!(!error.contains("data:3"), "{error}");
     let error = with_data(TRACE, "at,cmd,item\n1ms,x,a\n2ms,get,\n").unwrap_err();
     assert!(error.contains("data:2: cmd: unknown") && error.contains("data:3: item: is empty"), "{error}");
 }

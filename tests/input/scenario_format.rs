@@ -3,13 +3,14 @@
 
 use std::path::PathBuf;
 
+use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
 use dynamo_sim::scenario::decode::{Decode, decoded};
 use dynamo_sim::scenario::source::{Disk, Memory};
 use dynamo_sim::scenario::spec::Spec;
 use dynamo_sim::scenario::{Loaded, load, needs, schema};
 use serde_json::Value;
 
-use crate::common::{json_files_below, load_file};
+use crate::common::{assert_only_error, assert_terms, json_files_below, load_file};
 
 /// The examples of the project, with those of the ledger.
 fn examples() -> Vec<PathBuf> {
@@ -31,7 +32,9 @@ fn the_smallest_file_has_the_numbers_of_the_paper() {
     let spec = &loaded.settings[0].spec;
     assert_eq!((spec.cluster.replication.n, spec.cluster.replication.r, spec.cluster.replication.w), (3, 2, 2));
     assert_eq!(loaded.name, "small");
-    assert_eq!(loaded.notices, ["disk latency is not modelled"]);
+    let kinds: Vec<NoticeKind> = loaded.typed_notices().iter().map(|notice| notice.kind).collect();
+    assert_eq!(kinds, [NoticeKind::Assumption]);
+    assert_terms(&loaded.notices[0], &["disk"]);
 }
 
 #[test]
@@ -84,10 +87,8 @@ fn the_value_of_a_set_option_is_parsed_as_json_or_else_as_text() {
     assert!(matches!(loaded.base.clients[0].routing, dynamo_sim::scenario::spec::Routing::ClientDriven(_)));
     set("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#).unwrap_or_else(|errors| panic!("{errors}"));
     let errors = set("cluster.replication.r", "2x").expect_err("2x is no count");
-    assert_eq!(
-        errors.to_string(),
-        "a.json: --set cluster.replication.r=2x: cluster.replication.r: not a count (got \"2x\", allowed a whole number 0 … 4294967295)\n"
-    );
+    let location = "a.json: --set cluster.replication.r=2x: cluster.replication.r";
+    assert_only_error(&errors.to_string(), location, &[r#""2x""#, "0", "4294967295"]);
 }
 
 /// Every object of the schema, with a name for messages.

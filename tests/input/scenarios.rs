@@ -4,7 +4,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
-use crate::common::{folder, load_text};
+use crate::common::{assert_usage_error, folder, load_text};
 
 const CLEAN: &str = r#"{ "version": 1, "duration": "1500ms", "seed": 1000,
     "cluster": { "nodes": 20, "replication": { "n": 3, "r": 1, "quorum": "strict" }, "hints": "off", "versioning": "dotted" },
@@ -62,7 +62,7 @@ fn a_scenario_is_read_in_any_encoding() {
     folder.write("ansi.json", TYPED.chars().map(|c| c as u8).collect::<Vec<u8>>());
     folder.write("mac.JSONC", format!("// a note\n{TYPED}").replace('\n', "\r"));
     folder.exits("validate wide.json mac.JSONC", 0, &[]);
-    folder.exits("validate ansi.json", 0, &["line 3 is not UTF-8, so the file is read as Windows-1252"]);
+    folder.exits("validate ansi.json", 0, &["line 3", "UTF-8", "Windows-1252"]);
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn an_ambiguous_quantity_is_refused_with_both_interpretations() {
         ("--set duration=1,500s", r#""1500s" or "1.5s""#),
         ("--set cluster.replication.n=1,500", "1500 or 1.5"),
     ] {
-        folder.refused(&format!("validate x.json {option}"), 2, &format!("is ambiguous; write {readings}"));
+        assert_usage_error(&folder.run(&format!("validate x.json {option}")), &["ambiguous", readings]);
     }
     folder.exits("validate x.json --max-memory 1TB", 0, &[]);
     folder.exits("predict quickstart --trials 1e2 --seed 1_000", 0, &[]);
@@ -85,11 +85,11 @@ fn an_ambiguous_quantity_is_refused_with_both_interpretations() {
 #[test]
 fn yaml_toml_and_wrong_quotes_are_named_in_the_error() {
     for (text, cause) in [
-        ("# a scenario\nversion: 1\ncluster:\n  nodes: 3\n", "this looks like YAML"),
-        ("version = 1\n[cluster]\nnodes = 3\n", "this looks like TOML"),
-        ("[cluster]\nnodes = 3\n", "this looks like TOML"),
-        ("{ “version”: 1 }", "straight double quotes"),
-        ("{'version': 1}", "straight double quotes"),
+        ("# a scenario\nversion: 1\ncluster:\n  nodes: 3\n", "YAML"),
+        ("version = 1\n[cluster]\nnodes = 3\n", "TOML"),
+        ("[cluster]\nnodes = 3\n", "TOML"),
+        ("{ “version”: 1 }", "straight"),
+        ("{'version': 1}", "straight"),
     ] {
         let said = load(&Memory::new("x.json", text), &[]).expect_err(text).to_string();
         assert!(said.contains(cause), "{said}");

@@ -2,7 +2,10 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, copy_of, digest_of, folder, load_text};
+use crate::common::{
+    Dice, assert_one_with_terms, assert_usage_error, copy_of, count_with_terms, digest_of, folder, load_text,
+    summary_notices,
+};
 
 /// One scenario in its short and in its long spelling.
 fn spellings(dice: &mut Dice) -> [Json; 2] {
@@ -69,7 +72,7 @@ fn axes_on_the_command_line_make_a_grid() {
     folder.exits(&format!("{sweep} --axis r=1,2,3 --axis w=1,2,3 -o out"), 0, &["9 settings", "W=1 W=2 W=3", "R=3"]);
     folder.exits(&format!("{sweep} --axis seed=1,2"), 0, &["cannot vary `seed`"]);
     folder.exits("replay out --setting 4", 0, &["Reproduced"]);
-    folder.refused(&format!("{sweep} --axis r=1,2 --set r=1"), 2, "--set would have no effect");
+    assert_usage_error(&folder.run(&format!("{sweep} --axis r=1,2 --set r=1")), &["--set", "no effect"]);
     folder.refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");
     folder.refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "given twice");
 }
@@ -90,8 +93,11 @@ fn an_axis_replaces_the_one_on_its_path_and_bounds_stay_with_their_points() {
 #[test]
 fn an_r_that_no_group_uses_gets_a_notice() {
     let (folder, run) = (folder(&[]), "run smallest --set duration=100ms --set r=1");
-    assert!(!folder.ok(run).contains("has its own"));
-    folder.exits(&format!("{run} --set clients.users.r=3"), 0, &["every group of clients has its own `r`"]);
+    let field = "cluster.replication.r:";
+    folder.ok(&format!("{run} -o used"));
+    assert_eq!(count_with_terms(summary_notices(&folder.json("used/summary.json")), &[field]), 0);
+    folder.exits(&format!("{run} --set clients.users.r=3 -o unused"), 0, &[field]);
+    assert_one_with_terms(summary_notices(&folder.json("unused/summary.json")), &[field, "clients.users.r"]);
 }
 
 #[test]

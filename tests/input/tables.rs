@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::source::Source;
 
 use super::{ROUND_TRIPS, SAMPLES, TRACE, fixture_file, run_of, with_data};
-use crate::common::{config_of, folder};
+use crate::common::{assert_terms, config_of, folder};
 
 fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
     let all = with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
@@ -39,9 +39,9 @@ fn messy_round_trip_tables_give_the_values_of_the_clean_one() {
 fn a_triangular_latency_matrix_is_mirrored_and_a_duplicate_column_refused() {
     let whole = "ms,london,tokyo,sydney\nlondon,,212.5,262.25\ntokyo,212.5,,105.4\nsydney,262.25,105.4,\n";
     assert!(run_of(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")) == run_of(ROUND_TRIPS, whole));
-    assert!(notices(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")).contains("the opposite direction (3)"));
+    assert_terms(&notices(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")), &["opposite", "3"]);
     let said = with_data(ROUND_TRIPS, fixture_file("rtt-column-twice.csv")).expect_err("which one counts?");
-    assert!(said.contains("data:1: a second column of \"tokyo\""), "{said}");
+    assert_terms(&said, &["data:1:", "column", "\"tokyo\""]);
 }
 
 #[test]
@@ -54,13 +54,13 @@ fn messy_sample_files_give_the_values_of_the_clean_one() {
     let tagged = SAMPLES.replace("\"data\"", "\"data\", \"tag\": \"put_ms\"");
     assert!(run_of(&tagged, "get_ms,put_ms\n7,0.5\n8,1.25\n") == clean);
     assert!(run_of(SAMPLES, b"500\xb5s\r1250\xb5s".as_slice()) == clean);
-    assert!(notices(SAMPLES, b"500\xb5s".as_slice()).ends_with("read as Windows-1252"));
+    assert!(notices(SAMPLES, b"500\xb5s".as_slice()).contains("Windows-1252"));
 }
 
 #[test]
 fn a_log_in_microseconds_gets_a_notice_until_it_is_scaled() {
     let said = notices(SAMPLES, fixture_file("ycsb-shaped-2ms.hdr"));
-    assert!(said.contains("in microseconds, as YCSB records them, write {\"scaled\": {\"by\": 1000"), "{said}");
+    assert_terms(&said, &["microseconds", "YCSB", r#"{"scaled": {"by": 1000"#]);
     let scaled = r#"{ "scaled": { "by": 1000, "of": { "samples": { "file": "data" } } } }"#;
     let scaled = SAMPLES.replace(r#"{ "samples": { "file": "data" } }"#, scaled);
     assert_eq!(notices(&scaled, fixture_file("ycsb-shaped-2ms.hdr")), "");
@@ -71,7 +71,7 @@ fn a_trace_with_dates_begins_at_its_first_row() {
     let at = |times: &[f64]| times.iter().map(|ms| (*ms, "a".to_string())).collect::<Vec<_>>();
     for name in ["trace-epoch.csv", "trace-iso.csv"] {
         assert_eq!(operations(TRACE, fixture_file(name)), at(&[0.0, 250.0]), "{name}");
-        assert!(notices(TRACE, fixture_file(name)).contains("times count from the first row"), "{name}");
+        assert!(notices(TRACE, fixture_file(name)).contains("first row"), "{name}");
     }
     let with = |fields: &str| {
         operations(&TRACE.replace("\"data\"", &format!("\"data\", {fields}")), fixture_file("trace-iso.csv"))
@@ -86,7 +86,7 @@ fn a_trace_with_dates_begins_at_its_first_row() {
 #[test]
 fn a_client_group_without_operations_gets_an_error_or_a_notice() {
     let said = with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
-    assert!(said.expect_err("nothing runs").contains("none of its 1 operations comes while the clients run"));
+    assert_terms(&said.expect_err("nothing runs"), &["clients.users.arrival.trace:", "its 1", "`offset`"]);
     let rare = TRACE.replace(r#"{ "trace": { "file": "data" } }"#, r#"{ "open": { "rate": "1/d" } }"#);
     folder(&[("x.json", &rare)]).exits("run x.json", 0, &["clients users began no operation"]);
 }

@@ -21,7 +21,10 @@ fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
 fn a_healthy_cluster_over_a_wan_has_no_stale_reads() {
     let folder = copy_of(&["first"]);
     folder.exits("run wan.json", 0, &[" 1.46% "]);
-    folder.exits("run wan.json --set version=2", 0, &["No failures, stale reads", "peer_timeout is 300ms"]);
+    folder.exits("run wan.json --set version=2 -o out", 0, &["peer_timeout is 300ms"]);
+    let summary = folder.json("out/summary.json");
+    assert_eq!(summary["metrics"]["ops.success"].as_f64(), Some(1.0));
+    assert_eq!(summary["metrics"]["stale.reads"].as_f64(), Some(0.0));
 }
 
 #[test]

@@ -2,6 +2,9 @@
 
 use crate::common::{copy_of, run_text, scenario_text, three_owners};
 
+/// A screen mentions this harm in the plural when it reports that there was none.
+pub(super) const LOST_WRITES: &str = "lost writes";
+
 /// Runs operations on K, 100 ms apart. Those through A get timestamps from a clock that is a minute ahead.
 fn harms_of(operations: &[&str]) -> [f64; 5] {
     let step = |(at, text): (usize, &&str)| {
@@ -20,7 +23,11 @@ fn harms_of(operations: &[&str]) -> [f64; 5] {
 
 #[test]
 fn one_tombstone_in_place_of_another_is_no_harm() {
-    run_text(&scenario_text("verdicts/only-deletes"), &[]).must_say("No failures, stale reads or lost writes.");
+    let only_deletes = run_text(&scenario_text("verdicts/only-deletes"), &[]);
+    assert_eq!(only_deletes.must_say(LOST_WRITES).metric("ops.success"), 1.0);
+    for harm in ["stale.reads", "lost.writes", "shadowed.writes", "masked.writes"] {
+        assert_eq!(only_deletes.metric(harm), 0.0, "{harm}");
+    }
     assert_eq!(harms_of(&["delete A", "delete B", "get B", "put A", "get B"]), [0.0; 5]);
     // Only the put has no effect. The read returns what the last delete asks for.
     assert_eq!(harms_of(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);

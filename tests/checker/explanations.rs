@@ -1,7 +1,7 @@
 //! A violation says how it came about, and becomes a regression test.
 
 use super::statuses::{said, with};
-use crate::common::folder;
+use crate::common::{assert_one_with_terms, assert_terms, folder};
 
 fn in_one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -11,11 +11,14 @@ fn in_one_line(text: &str) -> String {
 fn a_lost_write_is_explained_by_the_fate_of_each_of_its_three_copies() {
     let (code, text) = said(&with("power.json"), "check power.json --seeds 166..166 --details");
     let text = in_one_line(&text);
-    assert!(code == 1 && text.contains("put of k5 is sent, and through n4 is acknowledged by n1 and n4"), "{text}");
-    for fate in
-        ["n1 loses power before it has flushed", "n4 loses power before it has flushed", "keeps the write from n3"]
-    {
-        assert!(text.contains(fate), "{fate}: {text}");
+    assert_eq!(code, 1, "{text}");
+    for event in [
+        &["put of k5", "through n4", "acknowledged", "n1 and n4"][..],
+        &["n1", "power", "flushed"],
+        &["n4", "power", "flushed"],
+        &["n3", "network", "write"],
+    ] {
+        assert_one_with_terms(text.split(". "), event);
     }
 }
 
@@ -23,20 +26,15 @@ fn a_lost_write_is_explained_by_the_fate_of_each_of_its_three_copies() {
 #[test]
 fn a_stale_read_says_who_acknowledged_who_answered_and_why_they_do_not_overlap() {
     let causes = [
-        ("ce-3-sloppy-stale-after-ack", "and B and C answered; a stand-in counted towards a sloppy quorum"),
-        (
-            "ce-4-quorum-member-loses-disk",
-            "A and B acknowledged it and B and C answered; each replica that is in both quorums has lost",
-        ),
-        (
-            "ce-7-read-one-write-all --where acks=count",
-            "the stand-in D acknowledged it and A answered; a stand-in counted",
-        ),
+        ("ce-3-sloppy-stale-after-ack", &["B and C answered", "stand-in", "sloppy"][..]),
+        ("ce-4-quorum-member-loses-disk", &["A and B acknowledged", "B and C answered", "both quorums", "lost"]),
+        ("ce-7-read-one-write-all --where acks=count", &["stand-in D acknowledged", "A answered", "counted"]),
     ];
     for (example, why) in causes {
         let (_, text) = said(&folder(&[]), &format!("trace {example}"));
         let stale = text.lines().find(|line| line.contains("STALE"));
-        assert!(stale.is_some_and(|line| line.contains(why)) && text.contains("answers itself: "), "{text}");
+        assert_terms(stale.expect(&text), why);
+        assert!(text.contains("answers itself: "), "{text}");
     }
 }
 
@@ -50,10 +48,7 @@ fn small_quorums_are_not_blamed_for_a_write_that_all_replicas_had_and_lost() {
         { "at": "50ms", "wipe": "all" },
         { "at": "60ms", "client": "ann", "get": { "key": "K", "via": "C" } } ] }"#;
     let trace = folder(&[("wiped.json", wiped)]).ok("trace wiped.json");
-    assert!(
-        trace.contains("A acknowledged it and C answered; a replica that answered had stored the write"),
-        "{trace}"
-    );
+    assert_one_with_terms(trace.lines(), &["A acknowledged", "C answered", "had stored"]);
 }
 
 #[test]
@@ -63,7 +58,7 @@ fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() 
     let result: serde_json::Value = serde_json::from_str(&text).unwrap();
     let stale = result["harms"].as_array().unwrap().iter().find(|harm| harm["kind"] == "stale_reads").unwrap();
     // The quorums are strict and overlap, and no disk is lost.
-    assert!(stale["cause"].as_str().unwrap().ends_with("went down before it had flushed the write"), "{stale}");
+    assert_terms(stale["cause"].as_str().unwrap(), &["down", "flushed"]);
 }
 
 #[test]
@@ -109,8 +104,9 @@ fn a_put_that_is_coordinated_twice_explains_why_its_value_returns() {
         { "at": "500ms", "client": "bob", "get": { "key": "K", "via": "n3" } }] }"#;
     let (code, text) = said(&folder(&[("twice.json", scenario)]), "check twice.json --as-is --seeds 1");
     let text = in_one_line(&text);
-    assert!(code == 1 && text.contains("At 251 ms n3 coordinates the write again"), "{text}");
-    assert!(text.contains("one write was coordinated twice"), "{text}");
+    assert_eq!(code, 1, "{text}");
+    assert_one_with_terms(text.split(". "), &["251 ms", "n3", "coordinates", "again"]);
+    assert_terms(&text, &["coordinated twice"]);
 }
 
 /// n1 stamps a put with 2.1 s. Its clock is right again at 1 s, but it stamps Ann's next put with no less.

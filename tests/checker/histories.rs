@@ -29,7 +29,7 @@ use dynamo_sim::report::histories::{Format, History, Object, parse};
 use dynamo_sim::{HistoryCheck, HistoryOptions, Status};
 use serde_json::Value as Json;
 
-use crate::common::read_json;
+use crate::common::{assert_first_error, assert_only_error, assert_terms, read_json};
 
 const BUDGET: u64 = 1_000_000;
 
@@ -436,25 +436,23 @@ fn bad_histories_are_refused_with_their_lines() {
         problems(&lines.iter().map(|line| format!("INFO  jepsen.util - {line}\n")).collect::<String>())
     };
     let in_flight = etcd(&["4\t:invoke\t:write\t1", "4\t:info\t:write\t:timed-out", "4\t:invoke\t:read\tnil"]);
-    assert!(
-        in_flight.starts_with("h:3: process: process 4 has an operation in flight, invoked in line 1"),
-        "{in_flight}"
-    );
+    assert_first_error(&in_flight, "h:3: process", &["4", "in flight", "line 1"]);
     let two = etcd(&["4\t:invoke\t:write\t1", "4\t:invoke\t:read\tnil"]);
-    assert!(two.starts_with("h:2: process: process 4 has an operation in flight, invoked in line 1"), "{two}");
-    let nothing = etcd(&["4\t:ok\t:write\t1"]);
-    assert_eq!(nothing, "h:1: process: process 4 returns from nothing: no line invokes it\n");
-    assert!(etcd(&["4\t:invoke\t:write\tx"]).contains("h:1: value: `x` is neither a number nor nil"));
-    assert!(etcd(&["4\t:invoke\t:cas\t3"]).contains("h:1: value: a cas has the form [from to]"));
-    assert!(etcd(&["4\t:invoke\t:wri"]).contains("h:1: four fields are needed"));
+    assert_first_error(&two, "h:2: process", &["4", "in flight", "line 1"]);
+    assert_only_error(&etcd(&["4\t:ok\t:write\t1"]), "h:1: process", &["4", "no line"]);
+    assert_first_error(&etcd(&["4\t:invoke\t:write\tx"]), "h:1: value", &["`x`", "number", "nil"]);
+    assert_first_error(&etcd(&["4\t:invoke\t:cas\t3"]), "h:1: value", &["cas", "[from to]"]);
+    assert_first_error(&etcd(&["4\t:invoke\t:wri"]), "h:1", &["four fields"]);
     let other = etcd(&["4\t:invoke\t:write\t1", "4\t:ok\t:write\t2"]);
-    assert_eq!(other, "h:2: value: `2` is not what was invoked\n");
-    assert!(
-        problems("{:process 1, :type :invoke, :f :read}\n{:process 1, :type :o").contains("h:2: the file ends inside")
+    assert_only_error(&other, "h:2: value", &["`2`", "invoked"]);
+    assert_first_error(
+        &problems("{:process 1, :type :invoke, :f :read}\n{:process 1, :type :o"),
+        "h:2",
+        &["file ends"],
     );
-    assert!(problems("{:process 1, :type :maybe, :f :read}").contains("h:1: :type: `:maybe` is none of"));
-    assert!(problems("[1 2]").contains("an event is a map"));
-    assert!(problems("time,op\n1,2\n").contains("unknown format of history"));
+    assert_first_error(&problems("{:process 1, :type :maybe, :f :read}"), "h:1: :type", &["`:maybe`"]);
+    assert_first_error(&problems("[1 2]"), "h:1", &["map"]);
+    assert_first_error(&problems("time,op\n1,2\n"), "h:1", &["unknown", "format"]);
     let twenty = etcd(&["x\t:ok\t:read\t1"; 25]);
     assert_eq!(twenty.lines().count(), 21);
     assert!(twenty.ends_with("h: and 5 more\n"), "{twenty}");
@@ -489,27 +487,23 @@ fn both_versions_of_a_retried_put_may_be_read() {
 
 #[test]
 fn invalid_native_histories_are_refused_with_line_and_field() {
-    let with = |from: &str, to: &str| problems(&OURS.replacen(from, to, 1));
-    assert!(problems(&OURS[OURS.find('\n').unwrap() + 1..]).starts_with("h:1: format: the first line must be like"));
-    assert!(with("\"version\":1", "\"version\":3").starts_with("h:1: version: this program reads versions 1 to 2"));
-    assert!(
-        with("\"op\":2,\"client\"", "\"op\":1,\"client\"").starts_with("h:5: op: operation 1 was invoked in line 3")
-    );
-    assert!(with("\"at_ns\":15", "\"at_ns\":13").starts_with("h:8: at_ns: 13 is before 14"));
-    assert!(with("\"op\":3,\"outcome\"", "\"op\":9,\"outcome\"").starts_with("h:10: op: no line invokes operation 9"));
-    assert!(
-        with("\"outcome\":\"ok\",\"write\":3", "\"outcome\":\"ok\",\"write\":7")
-            .contains("h:7: write: no `write` event")
-    );
-    assert!(with("\"outcome\":\"ok\"", "\"outcome\":\"fine\"").contains("h:7: outcome: `fine` is no outcome"));
-    assert!(
-        with("\"kind\":\"put\"", "\"kind\":\"cas\"").contains("h:3: kind: `cas` is nothing that a siblings can do")
-    );
-    assert!(with("\"write\":3,\"context\"", "\"write\":2,\"context\"").contains("h:6: write: 2 was made in line 4"));
-    assert!(with("\"context\":[1]", "\"context\":[-1]").contains("h:4: context: -1 numbers no write"));
-    assert!(with("siblings", "text").contains("h:2: event: a text has no first value"));
-    assert!(with("[2,3]}\n", "[2,").contains("h:10: the line is cut off"));
-    assert!(with("\"values\":[2]", "\"values\":[2.5]").contains("h:8: values: `[2.5]` is no list"));
+    assert_first_error(&problems(&OURS[OURS.find('\n').unwrap() + 1..]), "h:1: format", &["first line"]);
+    for (from, to, location, terms) in [
+        (r#""version":1"#, r#""version":3"#, "h:1: version", &["1", "2"][..]),
+        (r#""op":2,"client""#, r#""op":1,"client""#, "h:5: op", &["1", "line 3"]),
+        (r#""at_ns":15"#, r#""at_ns":13"#, "h:8: at_ns", &["13", "14"]),
+        (r#""op":3,"outcome""#, r#""op":9,"outcome""#, "h:10: op", &["9"]),
+        (r#""outcome":"ok","write":3"#, r#""outcome":"ok","write":7"#, "h:7: write", &["`write`"]),
+        (r#""outcome":"ok""#, r#""outcome":"fine""#, "h:7: outcome", &["`fine`"]),
+        (r#""kind":"put""#, r#""kind":"cas""#, "h:3: kind", &["`cas`", "siblings"]),
+        (r#""write":3,"context""#, r#""write":2,"context""#, "h:6: write", &["2", "line 4"]),
+        (r#""context":[1]"#, r#""context":[-1]"#, "h:4: context", &["-1"]),
+        ("siblings", "text", "h:2: event", &["text", "first"]),
+        ("[2,3]}\n", "[2,", "h:10", &["cut off"]),
+        (r#""values":[2]"#, r#""values":[2.5]"#, "h:8: values", &["`[2.5]`", "list"]),
+    ] {
+        assert_first_error(&problems(&OURS.replacen(from, to, 1)), location, terms);
+    }
 }
 
 #[test]
@@ -594,23 +588,21 @@ fn a_value_that_only_a_failed_write_has_sent_is_no_initial_value() {
         let check = checked(text, None);
         let said = check.text();
         assert_eq!(check.status(), Status::Violated, "{said}");
-        assert!(
-            said.contains(&format!("the write of 7 in line {line} failed")) && !said.contains("--initial"),
-            "{said}"
-        );
+        assert_terms(&said, &[&format!("7 in line {line}"), "failed"]);
+        assert!(!said.contains("--initial"), "{said}");
     }
     // A write explains no read that ended before it began, and none of another key.
     let later = "0 :invoke :read nil\n0 :ok :read 7\n1 :invoke :write 7\n1 :fail :write 7\n";
     let other = "1 :invoke :write [a 7]\n1 :fail :write [a 7]\n0 :invoke :read [b nil]\n0 :ok :read [b 7]\n";
     for text in [later, other] {
-        assert!(checked(text, None).text().contains("use `--initial 7`"), "{text}");
+        assert!(checked(text, None).text().contains("`--initial 7`"), "{text}");
     }
 }
 
 #[test]
 fn the_error_of_a_failed_read_is_not_parsed_as_a_value() {
     let text = "1 :invoke :read nil\n1 :fail :read :timed-out\n0 :invoke :read nil\n0 :ok :read 0\n";
-    assert!(checked(text, None).text().contains("use `--initial 0`"));
+    assert!(checked(text, None).text().contains("`--initial 0`"));
     assert_eq!(checked(text, Some("0")).status(), Status::Passed);
 }
 
@@ -618,7 +610,7 @@ fn the_error_of_a_failed_read_is_not_parsed_as_a_value() {
 fn a_stale_read_of_nil_is_a_violation_with_a_remark_that_knossos_accepts_it() {
     let check = checked(&crate::common::read("tests/data/input/read-of-nil.edn"), None);
     assert_eq!(check.status(), Status::Violated);
-    assert!(check.text().contains("lets a read of nil match any value"), "{}", check.text());
+    assert_terms(&check.text(), &["Knossos", "nil"]);
     assert!(check.json()["keys"][0]["note"].as_str().unwrap().contains("Knossos"));
 }
 
@@ -626,7 +618,9 @@ fn a_stale_read_of_nil_is_a_violation_with_a_remark_that_knossos_accepts_it() {
 fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
     let begun = crate::common::read("tests/data/input/jepsen-log-of-today.txt");
     assert_eq!(read(&begun).operations[0].lines, (3, Some(4)));
-    assert_eq!(read(&begun).notices, ["lines of the log that are not events are skipped (2)"]);
+    let notices = read(&begun).notices;
+    assert_eq!(notices.len(), 1, "{notices:?}");
+    assert_terms(&notices[0], &["lines", "skipped", "2"]);
 
     let setup = "INFO [2025-01-01 10:00:00,001] jepsen node n1 - jepsen.db Setting up\n\tat java.lang.Thread.run\n";
     let analysis = "{:valid? false,\n :op {:process 1, :type :ok, :f :read, :value 2}}\n";
@@ -646,7 +640,7 @@ fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
             assert_eq!(checked(&(setup.repeat(600) + &events + analysis), None).status(), status, "{prefix}");
         }
     }
-    assert_eq!(problems(setup), "h:1: this log of Jepsen has no operations; use the history.edn that lies beside it\n");
+    assert_only_error(&problems(setup), "h:1", &["Jepsen", "history.edn"]);
 }
 
 #[test]

@@ -5,14 +5,18 @@
 
 use dynamo_sim::campaign::{Checks, RunResult, simulate};
 use dynamo_sim::check::Property;
+use dynamo_sim::check::assumptions::Threat;
 use dynamo_sim::check::expectation::{Narrow, Query};
 use dynamo_sim::check::properties::Finding;
+use dynamo_sim::cluster::notice::{HasNotices, NoticeKind};
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{load, metrics};
 use serde_json::Value as Json;
 
-use crate::common::{folder, load_text, printed, read, run};
+use crate::common::{
+    assert_one_with_terms, assert_terms, folder, load_text, printed, read, run, summary_notices_of_kind,
+};
 
 /// Three owners of one key, no repair of any kind, and these steps.
 fn script(steps: &str) -> String {
@@ -445,16 +449,16 @@ fn expecting_an_unguaranteed_property_is_a_notice_and_an_impossible_one_an_error
         let scenario = script(r#"{ "at": "0ms", "client": "ann", "get": { "key": "K", "via": "A" } }"#);
         let expect = format!(r#"[ {{ "property": "{property}"{must} }} ]"#);
         let set = [("expect".to_string(), expect), ("cluster.replication.r".to_string(), r.to_string())];
-        load(&Memory::new("x.json", &scenario), &set).map(|loaded| loaded.notices).map_err(|errors| errors.to_string())
+        let loaded = load(&Memory::new("x.json", &scenario), &set).map_err(|errors| errors.to_string())?;
+        let unguaranteed = loaded.typed_notices().into_iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
+        Ok::<Vec<String>, String>(unguaranteed.map(|notice| notice.text).collect())
     };
     let notices = read("regular", 2, "").expect("it may hold");
-    let noted =
-        notices.iter().filter(|notice| notice.contains("can fail in this configuration: the quorum is sloppy")).count();
-    assert_eq!(noted, 1, "{notices:?}");
+    assert_one_with_terms(notices, &["regular", Threat::SloppyQuorums.reason()]);
     let error = read("regular", 1, "").expect_err("R + W = N");
-    assert!(error.contains("cannot hold: R + W is not greater than N"), "{error}");
+    assert_terms(&error, &["`regular`", Threat::PartialQuorums.reason()]);
     let notices = read("regular", 1, r#", "must": "break""#).expect("it may be asked to break");
-    assert!(notices.iter().all(|notice| !notice.contains("can fail")), "{notices:?}");
+    assert!(notices.is_empty(), "{notices:?}");
 }
 
 /// The files of a run: what never came about, the properties, the curve of divergence, the faults that had no effect.
@@ -491,11 +495,10 @@ fn result_files_record_properties_divergence_and_faults_without_effect() {
     assert_eq!((&named["asserted"], &named["violations"]), (&true.into(), &1.into()));
     assert!(named["because"].as_str().is_some_and(|because| because.contains("key K")), "{named}");
     let measured = of("replicas_never_go_back");
-    assert_eq!((&measured["asserted"], &measured["because"]), (&false.into(), &"disks lose data".into()));
+    assert_eq!((&measured["asserted"], &measured["because"]), (&false.into(), &Threat::DisksLoseData.reason().into()));
 
-    let notices = summary["notices"].to_string();
-    assert!(notices.contains("faults that had no effect: idle"), "{notices}");
-    assert!(notices.contains("property convergence can fail in this configuration"), "{notices}");
+    assert_one_with_terms(summary_notices_of_kind(&summary, "ineffective_faults"), &["idle"]);
+    assert_one_with_terms(summary_notices_of_kind(&summary, "unguaranteed"), &["convergence"]);
     assert!(!shown.contains("✗ replicas_never_go_back"), "{shown}");
 
     // On A from 1 ms on; B loses it at 100 ms; nothing changes after that.

@@ -1,6 +1,7 @@
 //! Which writes the judge counts as lost, unreachable, shadowed or masked, and which failed or deleted ones as visible.
 
-use crate::common::{Folder, copy_of, folder, run_file};
+use super::covered_losses::LOST_WRITES;
+use crate::common::{Folder, assert_one_with_terms, copy_of, folder, run_file};
 
 #[test]
 fn a_write_held_only_by_stopped_nodes_counts_as_unreachable_and_not_as_lost() {
@@ -13,22 +14,23 @@ fn a_write_held_only_by_stopped_nodes_counts_as_unreachable_and_not_as_lost() {
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B", "C"]}"#), [0.0, 0.0, 1.0]);
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B"]}"#), [0.0, 0.0, 0.0]);
     assert_eq!(stopped_by(r#""crash": {"nodes": ["A", "B", "C"], "disk": "lost"}"#), [1.0, 1.0, 0.0]);
-    run_file("judge/paused-is-not-lost", &[])
-        .must_say("1 write ended up only on nodes")
-        .must_say_in_detail("unreachable writes 1");
+    let paused = run_file("judge/paused-is-not-lost", &[]);
+    assert_one_with_terms(paused.screen.split(". "), &["1 write", "down", "paused"]);
+    paused.must_say_in_detail("unreachable writes 1");
 }
 
 #[test]
 fn preloaded_values_lost_in_a_disk_wipe_are_counted_and_reported() {
     let wiped = run_file("judge/only-copy-wiped", &[]);
     let deleted = wiped.summary["faults"][0]["hits"].as_f64().expect("keys were wiped");
-    wiped.must_exit(0).must_say("initial values got lost");
+    let initial_values = "initial values";
+    wiped.must_exit(0).must_say(&format!("{} {initial_values}", wiped.metric("lost.initial_values")));
     assert_eq!((wiped.metric("copies.min"), wiped.metric("copies.end_min")), (0.0, 0.0));
     let read_only = run_file("judge/only-copy-wiped", &[r#"clients.app.mix={"get": 1}"#]);
     assert_eq!(read_only.must_exit(0).metric("lost.initial_values"), deleted);
     let replicated = run_file("judge/only-copy-wiped", &["cluster.replication.n=2", "expect=null"]);
     assert_eq!((replicated.metric("lost.initial_values"), replicated.metric("copies.min")), (0.0, 1.0));
-    assert!(!replicated.says("lost initial values"));
+    assert!(!replicated.says(initial_values));
 }
 
 #[test]
@@ -54,8 +56,9 @@ fn a_failed_write_that_took_effect_is_counted_once_despite_retries() {
 fn failed_writes_that_took_effect_are_counted_beside_the_failures() {
     let cut = r#"script=[{"at": "1s", "for": "10ms", "cut": {"from": "all", "to": "clients"}}]"#;
     let unanswered = run_file("judge/phantoms-without-a-failure", &[cut, "expect=null"]);
-    unanswered.must_say(&format!("; {} failed writes took effect", unanswered.metric("phantom.writes")));
-    assert!(!run_file("judge/phantoms-without-a-failure", &[]).says("took effect"));
+    let took_effect = "took effect";
+    unanswered.must_say(&format!("; {} failed writes {took_effect}", unanswered.metric("phantom.writes")));
+    assert!(!run_file("judge/phantoms-without-a-failure", &[]).says(took_effect));
 }
 
 fn shadowed_share(folder: &Folder, options: &str) -> f64 {
@@ -85,14 +88,14 @@ fn the_share_of_writes_dropped_by_clock_skew_does_not_depend_on_the_length_of_a_
 fn writes_that_a_skew_has_dropped_are_reported_after_later_puts_have_replaced_them() {
     let (folder, options) = (copy_of(&["judge"]), "--set duration=60s --set script.skew.for=20s");
     let screen = folder.exits(&format!("run skewed.json {options} -o out"), 0, &["shadowed"]);
-    assert!(!screen.contains("No lost writes"), "{screen}");
+    assert!(!screen.contains(LOST_WRITES), "{screen}");
     assert_eq!(folder.json("out/summary.json")["metrics"]["lost.writes"], 0);
     let expect = r#"--set expect=[{"property":"no_lost_acknowledged_writes"}]"#;
     folder.exits(&format!("run skewed.json {options} {expect}"), 1, &["lower timestamp"]);
     let screen = folder.exits(&format!("sweep skewed.json {options} --seeds 2 -o sweep"), 0, &["hadowed writes"]);
-    assert!(!screen.contains("No lost writes"), "{screen}");
+    assert!(!screen.contains(LOST_WRITES), "{screen}");
     let screen = folder.exits(&format!("check skewed.json {options} --seeds 2"), 0, &["shadowed writes in 2 of 2"]);
-    assert!(!screen.contains("Not seen: lost writes"), "{screen}");
+    assert!(!screen.contains(LOST_WRITES), "{screen}");
 }
 
 /// Ann's clock is ahead. Bob's first two puts lose to hers. His third replaces both of the key `a`, and none of `b`.
@@ -148,7 +151,7 @@ fn a_loss_hidden_by_a_later_put_is_reported_despite_a_warm_up_or_a_later_disk_wi
     let wiped = format!(r#""script": [{SHADOWING}, {{ "at": "4s", "wipe": {{ "nodes": "all" }} }}]"#);
     for (fields, shadowed) in [(in_warm_up, 0), (wiped, 1)] {
         let folder = with_client_clocks(&fields);
-        assert!(!folder.exits("run s.json -o out", 0, &["1 masked write"]).contains("No lost writes"));
+        assert!(!folder.exits("run s.json -o out", 0, &["1 masked write"]).contains(LOST_WRITES));
         assert_eq!(folder.json("out/summary.json")["metrics"]["shadowed.writes"], shadowed);
     }
 }

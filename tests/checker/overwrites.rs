@@ -1,7 +1,11 @@
 //! Last write wins: which writes the judge counts as overwritten, and which as lost.
 
+use dynamo_sim::check::assumptions::Threat;
+
 use crate::checker::judge_watched::judged_beside_a_historian;
-use crate::common::{Invocation, run_file, run_text, scenario_text, three_owners};
+use crate::common::{
+    Invocation, assert_one_with_terms, run_file, run_text, scenario_text, summary_notices_of_kind, three_owners,
+};
 
 fn lost_and_overwritten(answer: &Invocation) -> [f64; 2] {
     ["lost.writes", "overwritten.writes"].map(|metric| answer.metric(metric))
@@ -90,20 +94,23 @@ fn no_lost_writes_is_guaranteed_only_without_updates_skew_ties_lamport_clocks_an
         "mix": { "get": 1, "put": 1, "delete": 1 } } ], "expect": [ { "property": "no_lost_acknowledged_writes" } ] }"#;
     let skew = r#"script=[{ "at": "0s", "skew": { "nodes": "n1", "by": "1s" } }]"#;
     let by_clients = "cluster.versioning.last_write_wins.clock=client";
+    let unguaranteed = |run: &Invocation| summary_notices_of_kind(&run.summary(), "unguaranteed");
     for set in [&[][..], &[skew, by_clients], &["network.duplicate=0.1", by_clients]] {
-        assert!(!run_text(scenario, set).must_pass().details().contains("can fail in this configuration"));
+        let notices = unguaranteed(run_text(scenario, set).must_pass());
+        assert!(notices.is_empty(), "{notices:?}");
     }
-    for (set, why) in [
-        ("clients.u.mix.update=1", "two updates"),
-        (skew, "skewed clocks"),
-        ("cluster.versioning.last_write_wins.tick=10ms", "less than a `tick`"),
-        ("network.client=0s", "less than a `tick`"),
-        ("cluster.versioning.last_write_wins.clock=lamport", "Lamport"),
-        ("clients.u.retries=1", "a later timestamp"),
-        ("network.duplicate=0.1", "a later timestamp"),
+    for (set, threat) in [
+        ("clients.u.mix.update=1", Threat::TimestampsDiscard),
+        (skew, Threat::TimestampsSkewed),
+        ("cluster.versioning.last_write_wins.tick=10ms", Threat::TimestampsTie),
+        ("network.client=0s", Threat::TimestampsTie),
+        ("cluster.versioning.last_write_wins.clock=lamport", Threat::TimestampsCount),
+        ("clients.u.retries=1", Threat::TimestampsRenewed),
+        ("network.duplicate=0.1", Threat::TimestampsRenewed),
     ] {
-        let details = run_text(scenario, &[set]).details();
-        assert!(details.contains("can fail in this configuration") && details.contains(why), "{details}");
+        let run = run_text(scenario, &[set]);
+        let notice = assert_one_with_terms(unguaranteed(&run), &[threat.reason()]);
+        assert!(run.details().contains(threat.reason()), "the details lack {notice:?}");
     }
 }
 

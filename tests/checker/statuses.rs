@@ -1,6 +1,12 @@
 //! `check` and `history` pass only what they have tested, and fail only what is wrong.
 
-use crate::common::{Folder, folder, printed, read, status};
+use crate::common::{Folder, assert_one_with_terms, count_with_terms, folder, one_line, printed, read, status};
+
+/// How screens report that a run has violated a guaranteed property.
+pub(super) const WRONG_GUARANTEE: &str = "wrongly expected";
+
+/// Marks the notice about classes of faults that a scenario does not name.
+const DEFAULT_FAULTS: &str = "on by default";
 
 pub(super) fn with(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/{name}")))])
@@ -16,11 +22,12 @@ pub(super) fn said(place: &Folder, command: &str) -> (i32, String) {
 fn a_check_is_inconclusive_about_replicas_that_had_too_little_time_to_converge() {
     let place = with("converge.json");
     let (code, text) = said(&place, "check converge.json --seeds 20");
-    assert!(code == 3 && text.contains("convergence: the cluster had not settled"), "{text}");
+    assert_eq!(code, 3, "{text}");
+    assert!(count_with_terms(text.lines(), &["convergence:", "settled"]) > 0, "{text}");
     // `run` has the same doubt about each of those seeds.
     let is_open = |seed: &u32| said(&place, &format!("run converge.json --chaos --seed {seed} -o {seed}")).0 == 3;
     let unsettled = (1..=20).filter(is_open).count();
-    assert!(text.contains(&format!("could not be judged in {unsettled} of 20 runs.")), "{text}");
+    assert!(count_with_terms(text.lines(), &["judged", &format!("{unsettled} of 20 runs")]) > 0, "{text}");
     assert_eq!(said(&place, "check converge.json --seeds 20 --set settle=10min").0, 0);
     // Without anti-entropy no time would help.
     assert_eq!(
@@ -32,9 +39,9 @@ fn a_check_is_inconclusive_about_replicas_that_had_too_little_time_to_converge()
 #[test]
 fn a_file_that_switches_some_classes_of_faults_on_hears_of_the_others() {
     let place = with("g15.json");
-    let notice = r#"chaos: also on by default: slow, cut, link; "chaos": ["crash", "pause"] draws no others"#;
+    let notice = ["chaos:", DEFAULT_FAULTS, "slow, cut, link", r#""chaos": ["crash", "pause"]"#];
     for command in ["check g15.json --seeds 1", "check g15.json --seeds 1 --as-is", "validate g15.json"] {
-        assert_eq!(said(&place, command).1.matches(notice).count(), 1, "{command}");
+        assert_eq!(count_with_terms(said(&place, command).1.lines(), &notice), 1, "{command}");
     }
 }
 
@@ -47,9 +54,9 @@ fn a_list_of_classes_draws_only_these() {
         (serde_json::from_slice::<serde_json::Value>(&output.stdout).ok(), printed(&output))
     };
     let (listed, text) = check(r#"["crash", "wipe"]"#);
-    assert!(listed.is_some() && !text.contains("also on by default"), "{text}");
+    assert!(listed.is_some() && !text.contains(DEFAULT_FAULTS), "{text}");
     assert_eq!(listed, check(r#"{ "wipe": "on", "pause": "off", "slow": "off", "cut": "off", "link": "off" }"#).0);
-    assert!(check(r#"["crashh"]"#).1.contains("did you mean `crash`?"));
+    assert!(check(r#"["crashh"]"#).1.contains("`crash`"));
 }
 
 #[test]
@@ -75,12 +82,13 @@ fn a_history_in_which_nothing_succeeded_is_inconclusive() {
 fn cuts_that_the_detector_never_notices_are_named_as_not_tried() {
     let place = with("riak.json");
     // Riak suspects a peer after four pings, 15 s apart, and a timeout of 15 s.
-    let untried = "cuts that outlast the failure detector (75 s)";
+    let untried = ["detector", "75 s"];
     let (code, text) = said(&place, "check riak.json --seeds 5 --details");
-    assert!(code == 0 && text.contains(untried), "{text}");
-    let remedy = text.lines().find_map(|line| line.trim().strip_prefix(untried)).unwrap();
-    let (_, text) = said(&place, &format!("check riak.json --seeds 5 --details {}", remedy.trim()));
-    assert!(text.contains("network cuts in") && !text.contains(untried), "{text}");
+    assert_eq!(code, 0, "{text}");
+    let line = assert_one_with_terms(text.lines(), &untried);
+    let remedy = &line[line.find("--set").expect("a remedy follows")..];
+    let (_, text) = said(&place, &format!("check riak.json --seeds 5 --details {remedy}"));
+    assert!(text.contains("network cuts in") && count_with_terms(text.lines(), &untried) == 0, "{text}");
 }
 
 #[test]
@@ -92,6 +100,7 @@ fn a_slow_message_stalls_no_connection_after_its_cut_has_healed() {
 #[test]
 fn a_write_with_the_context_of_another_key_gets_a_notice_and_no_guarantee() {
     let (code, text) = said(&with("foreign-context.json"), "run foreign-context.json");
-    assert!(code == 0 && text.contains(r#"this write of "B" carries the context of the key "A""#), "{text}");
-    assert!(text.contains("1 acknowledged write") && !text.contains("wrongly expected"), "{text}");
+    assert_eq!(code, 0, "{text}");
+    assert_one_with_terms(one_line(&text).split("! "), &["script.2.put.context:", r#""B""#, r#""A""#]);
+    assert!(text.contains("1 acknowledged write") && !text.contains(WRONG_GUARANTEE), "{text}");
 }

@@ -2,6 +2,9 @@
 
 use crate::common::{copy_of, folder};
 
+/// How `choose` marks a bound that the configuration guarantees.
+pub(super) const BY_GUARANTEE: &str = "by a guarantee";
+
 #[test]
 fn a_write_that_can_time_out_can_be_lost_under_vector_clocks() {
     let choose =
@@ -10,7 +13,7 @@ fn a_write_that_can_time_out_can_be_lost_under_vector_clocks() {
         let said = crate::common::printed(
             &copy_of(&["guarantees"]).run(&format!("{choose} --set cluster.versioning={versioning}")),
         );
-        assert_eq!(crate::common::one_line(&said).contains("by a guarantee"), is_guaranteed, "{said}");
+        assert_eq!(crate::common::one_line(&said).contains(BY_GUARANTEE), is_guaranteed, "{said}");
     }
 }
 

@@ -1,7 +1,9 @@
 //! A guarantee yields to a run that violates it, and the known counterexamples have none.
 
+use dynamo_sim::check::assumptions::Threat;
 use serde_json::Value as Json;
 
+use super::conditions::BY_GUARANTEE;
 use crate::common::{Folder, copy_of, folder, one_line, printed};
 
 const KEPT: &str = "no_lost_acknowledged_writes";
@@ -21,7 +23,7 @@ fn after_a_run(folder: &Folder, arguments: &str, property: &str) -> bool {
 fn a_put_that_can_wait_in_any_queue_can_be_forwarded_twice() {
     let folder = copy_of(&["verdicts"]);
     let said = printed(&folder.run("choose never-admission.json --require lost.writes<=0 --seeds 5"));
-    assert!(said.contains("lost.writes") && !said.contains("by a guarantee"), "{said}");
+    assert!(said.contains("lost.writes") && !said.contains(BY_GUARANTEE), "{said}");
     for (set, expected) in [
         (r#"cluster.coordination.admission={"limit":9,"queue":0}"#, true),
         ("cluster.coordination.admission.limit=9", false),
@@ -52,12 +54,13 @@ fn convergence_needs_time_for_broken_exchanges_and_for_suspicions_to_end() {
 fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
     let folder = copy_of(&["verdicts"]);
     folder.ok("sweep plain.json --seeds 8 -o old");
-    let note = "is not guaranteed in the new runs";
+    let note = "not guaranteed";
+    let retried = Threat::TimestampsRenewed.reason();
     for (set, code, says) in [
         ("cluster.cpu=1us", 0, note),
         ("network.bandwidth=100Gbit/s", 0, note),
         ("cluster.cpu=1us --set cluster.coordination.admission.limit=99", 1, "a guarantee is lost"),
-        ("cluster.cpu=1us --set clients.a.retries=2", 1, "since a write that is sent"),
+        ("cluster.cpu=1us --set clients.a.retries=2", 1, retried),
         ("cluster.coordination.peer_timeout=4ms", 1, "a guarantee is lost"),
     ] {
         folder.ok(&format!("sweep plain.json --seeds 8 -o new --force --set {set}"));
@@ -65,17 +68,14 @@ fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
     }
     folder.ok("sweep plain.json --seeds 8 -o cpu --set cluster.cpu=1us");
     folder.ok("sweep plain.json --seeds 8 -o retries --set cluster.cpu=1us --set clients.a.retries=2");
-    folder.exits("compare cpu retries", 1, &["since a write that is sent"]);
+    folder.exits("compare cpu retries", 1, &[retried]);
 }
 
 #[test]
 fn the_notice_of_a_named_property_has_all_threats() {
     let command = format!(r#"check r4.json --as-is --seeds 5..5 --where n=4 --set expect=["{KEPT}"]"#);
-    copy_of(&["verdicts"]).exits(
-        &command,
-        1,
-        &["in this configuration: a put that is forwarded again after `peer_timeout`"],
-    );
+    let notice = format!("configuration: {}", Threat::TimestampsOfForwards.reason());
+    copy_of(&["verdicts"]).exits(&command, 1, &[&notice]);
 }
 
 /// With this seeded bug, the rules overlook the wipe. Later puts replace what it destroys, so `lost.writes` is 0.
@@ -96,11 +96,11 @@ fn no_view_has_a_guarantee_that_a_run_has_violated() {
         run("choose s.json --require lost.writes=0 --seeds 5 -o chosen --details"),
         run("report out --text"),
     ];
-    assert!(screens.iter().all(|screen| screen.contains("wrongly expected to hold")), "{screens:#?}");
+    assert!(screens.iter().all(|screen| screen.contains(crate::checker::statuses::WRONG_GUARANTEE)), "{screens:#?}");
     run("plot out --text --format svg -o figures");
     let figures = folder.files("figures").into_values().map(|svg| String::from_utf8(svg).unwrap());
     for text in screens.into_iter().chain([run("compare out out --details")]).chain(figures) {
-        let claims = [" never ", ">never", "guaranteed", "by a guarantee", "configuration guarantees"];
+        let claims = [" never ", ">never", "guaranteed", BY_GUARANTEE, "configuration guarantees"];
         assert_eq!(claims.iter().find(|claim| text.contains(**claim)), None, "{text}");
     }
     let settings = folder.json("out/summary.json")["settings"].as_array().unwrap().clone();

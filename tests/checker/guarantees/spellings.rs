@@ -15,6 +15,9 @@ use crate::protocol::relations::drawn::Draws;
 /// The `duration` of drawn scenarios.
 const LOAD_MS: u64 = 1_500;
 
+/// Begins the note of `compare` about runs with different faults or loads.
+const CONDITIONS_DIFFER: &str = "the runs differ in";
+
 /// A scenario, and the traces that it names.
 #[derive(Clone)]
 struct Experiment {
@@ -181,7 +184,7 @@ fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
     let changes = one.compare(&other).expect("both are runs");
     // A trace has the operations of its mix, but not their times.
     let is_wrong = |note: &&String| {
-        note.starts_with("the runs differ in") && (experiments[1].traces.is_empty() || note.contains("faults"))
+        note.starts_with(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
     };
     let lost = changes.rows.iter().filter_map(|row| row.lost_guarantee.clone());
     Some(of_guarantees.chain(changes.notes.iter().filter(is_wrong).cloned()).chain(lost).collect())
@@ -210,6 +213,14 @@ fn search(pairs: std::ops::RangeInclusive<u64>) {
 #[test]
 #[ignore = "slow: a search"]
 fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
+    // The search would pass if it overlooked every difference.
+    let file = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "10/s" }] });
+    let healthy = Experiment { file, traces: Vec::new() };
+    let mut crashing = healthy.clone();
+    crashing.file["script"] = json!([{ "at": "100ms", "for": "100ms", "crash": "n1" }]);
+    let found = differences([&healthy, &crashing]).expect("both scenarios are valid");
+    assert!(found.iter().any(|difference| difference.starts_with(CONDITIONS_DIFFER)), "{found:?}");
+
     search(1..=search_size(21, 120));
 }
 

@@ -4,7 +4,7 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, printed, read, status, tested_program};
+use crate::common::{Folder, assert_one_with_terms, assert_terms, folder, printed, read, status, tested_program};
 
 fn with(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/stories/{name}")))])
@@ -126,7 +126,8 @@ fn each_lost_message_is_a_fault_and_is_told_in_its_direction() {
     let finding = &report("lost-forward.json --faults 2 --set chaos=[\"link\"]")["findings"][0];
     let steps = finding["steps"].to_string();
     assert!(finding["faults"] == 1 && steps.matches(" is lost").count() == 1, "{finding}");
-    assert!(steps.contains("the confirmation of the forwarded write from") && steps.contains("once more"), "{steps}");
+    assert_one_with_terms(steps.split(r#"",""#), &["confirmation", "forwarded", "from", "lost"]);
+    assert!(steps.contains("once more"), "{steps}");
 }
 
 #[test]
@@ -150,8 +151,9 @@ fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
 
 #[test]
 fn each_hint_that_expires_is_a_step() {
-    let told = told("hint-ttl.json");
-    assert!(told.matches(" expires.").count() == 3 && !told.contains("before its owner was back"), "{told}");
+    let finding = &report("hint-ttl.json")["findings"][0];
+    assert_eq!(finding["steps"].to_string().matches(" expires.").count(), 3, "{finding}");
+    assert_terms(finding["cause"].as_str().expect("a cause"), &["hint", "expired", "delivered"]);
 }
 
 fn finding_of(file: &Json) -> Json {

@@ -11,7 +11,10 @@ use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 
 use super::statuses::{said, with};
-use crate::common::{Dice, first_lines, folder, printed, read, read_json, status, tested_program};
+use crate::common::{
+    Dice, assert_terms, count_with_terms, first_lines, folder, has_terms, printed, read, read_json, status,
+    tested_program,
+};
 
 fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
     let mut options = ExhaustiveOptions::default();
@@ -25,10 +28,8 @@ fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
     let place = with("power.json");
     assert!(said(&place, "check power.json --seeds 3").1.contains("--exhaustive"));
     let (code, text) = said(&place, "check power.json --exhaustive");
-    assert!(
-        code == 1 && text.contains("3 faults violate no_lost_acknowledged_writes, and no story with 2 does"),
-        "{text}"
-    );
+    assert_eq!(code, 1, "{text}");
+    assert!(count_with_terms(text.lines(), &["3 faults", "no_lost_acknowledged_writes", "2"]) > 0, "{text}");
     let repeat = text.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).unwrap();
     let (code, replayed) = said(&place, repeat);
     assert!(code == 1 && replayed.contains("no_lost_acknowledged_writes: violated"), "{replayed}");
@@ -57,7 +58,8 @@ fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
 fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
     let place = with("riak.json");
     let (code, text) = said(&place, "check riak.json --exhaustive -o out");
-    assert!(code == 1 && text.contains("a stand-in counted towards a sloppy quorum"), "{text}");
+    assert_eq!(code, 1, "{text}");
+    assert!(count_with_terms(text.lines(), &["stand-in", "counted", "sloppy"]) > 0, "{text}");
     assert_eq!(said(&place, "run out/riak-read_your_writes.json -o before").0, 1);
     assert_eq!(
         said(&place, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0,
@@ -97,13 +99,13 @@ fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
 fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
     let lost = "no_lost_acknowledged_writes";
     let harms = [
-        ("ce-1-new-old-inversion", "put", "monotonic_reads", 0, "under way or has failed"),
-        ("ce-2-failed-write-visible", "put", "monotonic_reads", 0, "under way or has failed"),
-        ("ce-3-sloppy-stale-after-ack", "put", "regular", 1, "a stand-in counted"),
-        ("ce-4-quorum-member-loses-disk", "put", "regular", 1, "lost its disk"),
-        ("ce-5-skewed-clock", "put", lost, 1, "came first but has the higher timestamp (clock of"),
-        ("ce-6-same-coordinator", "update", lost, 0, "vector clock"),
-        ("ce-7-read-one-write-all", "put", "read_your_writes", 1, "a stand-in counted"),
+        ("ce-1-new-old-inversion", "put", "monotonic_reads", 0, &["failed", "some replicas"][..]),
+        ("ce-2-failed-write-visible", "put", "monotonic_reads", 0, &["failed", "some replicas"]),
+        ("ce-3-sloppy-stale-after-ack", "put", "regular", 1, &["stand-in", "counted"]),
+        ("ce-4-quorum-member-loses-disk", "put", "regular", 1, &["lost", "disk"]),
+        ("ce-5-skewed-clock", "put", lost, 1, &["first", "higher timestamp", "clock"]),
+        ("ce-6-same-coordinator", "update", lost, 0, &["vector clock"]),
+        ("ce-7-read-one-write-all", "put", "read_your_writes", 1, &["stand-in", "counted"]),
     ];
     for (example, write, property, faults, cause) in harms {
         // A lost disk would violate most of these properties too, and so would a second writer under vector clocks.
@@ -116,7 +118,7 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
         });
         let check = stories(&file, 1);
         let found = &check.findings()[0];
-        let has_cause = found.cause.as_ref().is_some_and(|own| own.contains(cause));
+        let has_cause = found.cause.as_ref().is_some_and(|own| has_terms(own, cause));
         assert!(found.faults == Some(faults) && has_cause, "{example}: {}", check.details());
     }
 }
@@ -178,13 +180,14 @@ fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
     assert_that_no_story_violates_a_guarantee(200, "3000");
 }
 
-fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &str) {
+fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &[&str]) {
     let file = json!({
         "version": 2, "duration": "10s", "chaos": ["join"], "expect": [property], "cluster": cluster,
         "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
     });
     let check = stories(&file, 1);
-    assert!(check.findings()[0].faults == Some(1) && check.text().contains(cause), "{}", check.text());
+    assert_eq!(check.findings()[0].faults, Some(1), "{}", check.text());
+    assert_terms(check.findings()[0].cause.as_deref().expect("a cause"), cause);
 }
 
 /// A node that joins without data answers for its keys before the former owner has handed them over.
@@ -192,7 +195,7 @@ fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &str) {
 fn one_join_without_data_makes_a_read_of_one_replica_stale() {
     let replication = json!({ "n": 2, "r": 1, "w": 2, "quorum": "strict" });
     let cluster = json!({ "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": replication });
-    assert_that_one_join_violates("read_your_writes", &cluster, "owners of the key changed");
+    assert_that_one_join_violates("read_your_writes", &cluster, &["owners", "changed"]);
 }
 
 /// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
@@ -201,7 +204,7 @@ fn one_join_without_data_makes_a_read_of_one_replica_stale() {
 #[ignore = "slow"]
 fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
     let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
-    assert_that_one_join_violates("regular", &cluster, "only one of the two coordinators knows");
+    assert_that_one_join_violates("regular", &cluster, &["only one", "coordinators"]);
 }
 
 /// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.

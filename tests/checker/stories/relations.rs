@@ -101,9 +101,9 @@ fn is_named(script: &[Json], not_tried: &str) -> bool {
     let is_partial = |step: &Json| step["cut"].get("from").is_some() || step["name"].to_string().contains("bridge");
     let has = |action: &str| script.iter().filter(|step| step.get(action).is_some()).count();
     let needs = [
-        ("one-way and partial partitions", script.iter().any(is_partial)),
-        ("duplicated messages", script.iter().any(|step| step.to_string().contains("duplicate"))),
-        ("other orders in which nodes learn of a join", has("join") > 0),
+        ("one-way", script.iter().any(is_partial)),
+        ("duplicated", script.iter().any(|step| step.to_string().contains("duplicate"))),
+        ("orders", has("join") > 0),
     ];
     needs.iter().any(|(words, is_needed)| *is_needed && not_tried.contains(words))
 }

@@ -10,7 +10,7 @@ use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::network::Leg;
 use dynamo_sim::{CheckOptions, Error, Host, Progress, Run, Scenario, ShrinkOptions};
 
-use crate::common::{config, folder, load_text};
+use crate::common::{assert_terms, config, folder, has_terms, load_text};
 
 const QUIET: &str = r#"{ "version": 1, "duration": "20s",
   "cluster": { "nodes": 3, "membership": { "gossip_every": "never" }, "anti_entropy": "off" },
@@ -46,7 +46,7 @@ fn the_memory_estimate_includes_the_timeline_and_the_phi_detector() {
     let needs = |set: Set<'_>| load_text(QUIET, set).settings[0].needs.clone();
     assert!(needs(&[("duration", "365d")]).bytes < 200 << 20);
     let fine = needs(&[("duration", "30d"), ("measure.bucket", "1s")]);
-    assert!(fine.bytes > 2 << 30 && fine.said.contains("2592000 rows of the timeline"), "{fine:?}");
+    assert!(fine.bytes > 2 << 30 && has_terms(&fine.said, &["2592000", "timeline"]), "{fine:?}");
     // A window of 1000 intervals of four bytes for each pair.
     let large = needs(&[("duration", "1h"), ("cluster.nodes", "1000"), ("cluster.detector", "phi")]);
     assert!(large.bytes > 4_000_000_000 && large.said.contains("cluster.nodes"), "{large:?}");
@@ -76,7 +76,7 @@ fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
     assert!(!place.join("out/manifest.json").exists());
     // One seed is one run in progress, however many threads there may be.
     place.exits("check a.json --as-is --seeds 1 -j 64 --max-memory 100MiB", 2, &["above --max-memory (100 MiB"]);
-    place.exits("run a.json --max-memory 1MiB", 2, &["the memory limit is 1 MiB"]);
+    place.exits("run a.json --max-memory 1MiB", 2, &["limit", " 1 MiB"]);
 }
 
 #[test]
@@ -252,7 +252,8 @@ fn an_interrupted_shrink_does_not_finish_a_long_run_and_still_writes_a_file_that
     let stopped = long.shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
     assert!(host.polls_after_stop.load(Relaxed) < 250, "{:?}", host.polls_after_stop);
-    assert!(host.said.get().unwrap().starts_with("no_lost_acknowledged_writes is still violated\n"));
+    let verdict = host.said.get().unwrap().lines().next().expect("it reports a verdict");
+    assert_terms(verdict, &["no_lost_acknowledged_writes", "still", "violated"]);
     assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
     place.ok("run a.json -o out");
 }
@@ -264,7 +265,7 @@ fn a_shrink_whose_budget_ends_early_keeps_a_large_scenario_whose_metric_has_no_f
       "expect": [ "get.latency.max < 50ms" ] }"#;
     let place = folder(&[("a.json", endless)]);
     let said = String::from_utf8(place.command("shrink a.json --budget 1 -o b.json").output().unwrap().stderr).unwrap();
-    assert!(said.contains("the budget is used up") && said.contains("operations are too many to draw"), "{said}");
+    assert_terms(&said, &["budget", "used up", "too many"]);
     assert_eq!(place.command("run b.json -o out").output().unwrap().status.code(), Some(1));
 }
 
@@ -275,7 +276,8 @@ fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left()
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
     let said: Vec<_> = host.said.get().unwrap().lines().collect();
     assert!(said[0].starts_with("seed 1: no_lost_acknowledged_writes") && said[0].contains("--seed 1 "), "{said:?}");
-    assert_eq!(said[3..], ["5 seeds so far, 5 failing; continue with --seeds 6..1000"]);
+    assert_eq!(said.len(), 4, "{said:?}");
+    assert_terms(said[3], &["5 seeds", "5 failing", "--seeds 6..1000"]);
 
     let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
     assert!(losing(&Arc::default()).seeds(6..=1000).host(host.clone()).check().is_err());

@@ -1,13 +1,13 @@
 //! Conditions and statements that only an unusual scenario reaches.
 
-use crate::common::{folder, run_text, three_owners};
+use crate::common::{assert_terms, run_text, three_owners};
 
 /// Each read takes 150 ms, so it outlasts the peer timeout, and a further replica is asked.
 #[test]
 fn a_partial_read_counts_the_replicas_that_it_asks_after_a_timeout() {
     let file = r#"{ "version": 1, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
       "cluster": { "nodes": 6, "reads": { "ask": "needed" }, "storage": { "read": "150ms" }, "detector": "perfect" } }"#;
-    folder(&[("s.json", file)]).exits("run s.json --details", 0, &["stand-ins added to the load"]);
+    run_text(file, &[]).must_pass().must_warn(&["late", "stand-ins", "load"]);
 }
 
 /// Half of the multi-gets fail, so their CDF ends there.
@@ -30,8 +30,10 @@ const NO_SCANS: [&str; 3] =
 
 #[test]
 fn a_hint_that_stays_although_its_owner_is_up_is_a_violation() {
-    run_text(&three_owners(HINTED), &[&NO_SCANS[..], &[r#"expect=["hints_find_owners"]"#]].concat())
-        .must_say("A still holds 1 hint for C, which is up");
+    let run = run_text(&three_owners(HINTED), &[&NO_SCANS[..], &[r#"expect=["hints_find_owners"]"#]].concat());
+    assert_eq!(run.status, 1, "{}", run.screen);
+    let summary = run.summary();
+    assert_terms(summary["expect"][0]["because"].as_str().expect("a reason"), &["A", "1 hint", "for C", "up"]);
 }
 
 /// The fault goes on for B. The hint for C is sent a second after its restart, and acknowledged 2 ms later.

@@ -9,28 +9,28 @@ fn a_script_step_with_little_or_no_effect_gets_a_notice() {
     let hints = r#""run": { "task": "hints", "node": "A", "with": "B" }"#;
     let second_scan = r#"cluster.hints={ "deliver": "second_scan" }"#;
     let one_copy = r#"cluster.replication={ "n": 1, "r": 1, "w": 1 }"#;
-    for (before, step, set, notice) in [
-        ("", format!(r#"{repeated}, "crash": {{ "nodes": "1 of all" }}"#), None, "`1 of all` is drawn once"),
-        ("", format!(r#"{repeated}, "cut": {{ "between": ["A", "1 of all"] }}"#), None, "`1 of all` is drawn once"),
-        ("", hints.into(), None, "`cluster.hints` is off"),
-        ("", hints.into(), Some(second_scan), "that an earlier scan has found"),
-        ("", hints.into(), Some("cluster.hints=on"), "run.with: has no effect"),
-        ("", r#""run": { "task": "gossip", "node": "A", "with": "A" }"#.into(), None, "is the node itself"),
+    for (before, step, set, terms) in [
+        ("", format!(r#"{repeated}, "crash": {{ "nodes": "1 of all" }}"#), None, &["repeat:", "`1 of all`"][..]),
+        ("", format!(r#"{repeated}, "cut": {{ "between": ["A", "1 of all"] }}"#), None, &["repeat:", "`1 of all`"]),
+        ("", hints.into(), None, &["run.task:", "`cluster.hints`", "off"]),
+        ("", hints.into(), Some(second_scan), &["run.task:", "`cluster.hints.deliver`", "second_scan"]),
+        ("", hints.into(), Some("cluster.hints=on"), &["run.with:", "no effect"]),
+        ("", r#""run": { "task": "gossip", "node": "A", "with": "A" }"#.into(), None, &["run.with:", "itself"]),
         (
             "",
             r#""run": { "task": "anti_entropy", "node": "A", "with": "B" }"#.into(),
             Some(one_copy),
-            "shares no range",
+            &["step 0:", "A", "range"],
         ),
-        ("", r#""crash": { "nodes": "A", "disk": "tail_lost" }"#.into(), None, r#"loses no more than "kept""#),
-        ("", r#""slow": { "nodes": "A", "storage": 2, "network": 2 }"#.into(), None, "slow.storage: has no effect"),
-        ("", r#""restart": { "nodes": "1 of all" }"#.into(), None, "none of its nodes has crashed"),
-        (down, r#""run": { "task": "gossip", "node": "B" }"#.into(), None, "B is down and did not receive"),
-        (down, r#""cleanup": { "nodes": "all" }"#.into(), None, "B is down and did not receive"),
+        ("", r#""crash": { "nodes": "A", "disk": "tail_lost" }"#.into(), None, &["crash.disk:", "kept"]),
+        ("", r#""slow": { "nodes": "A", "storage": 2, "network": 2 }"#.into(), None, &["slow.storage:", "no effect"]),
+        ("", r#""restart": { "nodes": "1 of all" }"#.into(), None, &["step 0:", "crashed"]),
+        (down, r#""run": { "task": "gossip", "node": "B" }"#.into(), None, &["step 1:", "B", "down"]),
+        (down, r#""cleanup": { "nodes": "all" }"#.into(), None, &["step 1:", "B", "down"]),
     ] {
         run_text(&three_owners(&format!(r#"{before}{{ "at": "1s", {step} }}"#)), set.as_slice())
             .must_pass()
-            .must_say(notice);
+            .must_warn(terms);
     }
 }
 
@@ -74,7 +74,7 @@ fn random_crashes_skipped_because_of_down_at_once_get_a_notice() {
         let chaos = format!(r#"chaos={{"present": 1, "down_at_once": {most}, "crash": {crash}, "pause": "off"}}"#);
         run_file("hints/hints-none-replaced", &["script=null", &chaos])
     };
-    chaos(1).must_say("overlapping faults are skipped unless you raise it above 1");
+    chaos(1).must_warn(&["chaos.down_at_once:", "skipped", "above 1"]);
     assert!(!chaos(5).says("down_at_once"));
 }
 

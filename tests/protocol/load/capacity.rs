@@ -1,6 +1,6 @@
 //! The capacity of a cluster: throughput saturates, and an overload in any phase of a run gets a notice.
 
-use crate::common::{Invocation, run_file, run_text, scenario_text};
+use crate::common::{Invocation, assert_terms, has_term, run_file, run_text, scenario_text, summary_notices_of_kind};
 
 /// One disk that takes a millisecond for each of 2,000 gets a second.
 const SATURATED: &str = r#"{ "version": 1, "warmup": "100ms", "duration": "500ms",
@@ -43,18 +43,30 @@ fn outlook(set: &[&str]) -> Invocation {
     run_text(&scenario_text("load/how-many-nodes"), &[&three, &[few_keys][..], set].concat())
 }
 
+/// The key under which a summary lists the notices that predict an overload.
+const OFFERED_LOAD: &str = "offered_load";
+
+/// Returns the only notice that predicts an overload, and asserts that it is printed.
+#[track_caller]
+fn predicted_overload(run: &Invocation) -> String {
+    let mut notices = summary_notices_of_kind(&run.summary(), OFFERED_LOAD);
+    assert_eq!(notices.len(), 1, "{}", run.screen);
+    run.must_say(&notices[0]);
+    notices.remove(0)
+}
+
 /// A get takes 2 × 0.3 ms and a put 0.1 ms at each node that runs: 0.51 ms of 12 disks' time, or 0.48 ms of 8.
 #[test]
 fn the_overload_notice_uses_the_busiest_phase_of_the_run() {
-    outlook(&[]).must_say("while n2 is down, the load alone takes 120% of the disks (20000 of 16667 ops/s)");
-    outlook(&["script.down.at=50ms", "script.down.for=20ms"])
-        .must_say("from 50ms, while n2 is down, ")
-        .must_say("120% of");
-    outlook(&["script.down.at=50ms", "script.down.for=1ms"]).must_say("85% of").must_not_say("while n2 is down");
+    assert_terms(&predicted_overload(&outlook(&[])), &["n2", "down", "120%", "disks", "20000", "16667"]);
+    let outage = predicted_overload(&outlook(&["script.down.at=50ms", "script.down.for=20ms"]));
+    assert_terms(&outage, &["50ms", "n2", "down", "120%"]);
+    let brief_outage = predicted_overload(&outlook(&["script.down.at=50ms", "script.down.for=1ms"]));
+    assert!(has_term(&brief_outage, "85%") && !has_term(&brief_outage, "n2"), "{brief_outage}");
     let burst = r#"clients.app.arrival.open.phases=[{ "from": "50ms", "for": "50ms", "factor": 2 }]"#;
-    outlook(&["script=[]", burst]).must_say("from 50ms, the load alone takes 170% of the disks (40000 of");
+    assert_terms(&predicted_overload(&outlook(&["script=[]", burst])), &["50ms", "170%", "disks", "40000"]);
     let leave = r#"script=[{ "at": "50ms", "leave": { "node": "n4" } }]"#;
-    outlook(&["cluster.nodes=4", leave]).must_say("85% of");
+    assert_terms(&predicted_overload(&outlook(&["cluster.nodes=4", leave])), &["85%"]);
 }
 
 #[test]
@@ -65,25 +77,28 @@ fn loads_of_client_groups_that_do_not_overlap_in_time_are_not_added() {
         )
     };
     let groups = format!("clients=[{}, {}]", group("early", r#""stop""#), group("late", r#""start""#));
-    run_text(SATURATED, &[&groups]).must_pass().must_not_say("what the disks can do");
+    let summary = run_text(SATURATED, &[&groups]).must_pass().summary();
+    let notices = summary_notices_of_kind(&summary, OFFERED_LOAD);
+    assert!(notices.is_empty(), "{notices:?}");
 }
 
 #[test]
 fn a_disk_that_is_saturated_only_during_a_fault_is_named() {
     let slow = r#"script=[{ "name": "slow", "at": "1s", "for": "1s", "slow": { "nodes": "n1", "storage": 9 } }]"#;
     run_text(SATURATED, &["duration=3s", "clients.u.arrival.open.rate=100/s", slow])
-        .must_say("90% of the time in window slow");
+        .must_warn(&["disk", "n1", "90%", "slow"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_collapse_below_capacity_is_attributed_to_stand_ins() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
-    collapsed.must_say("added to the load");
+    let extra_load = "added to the load";
+    collapsed.must_say(extra_load);
     let cured = run_file(
         "load/collapse-below-capacity",
         &["duration=30s", "measure.judge=false", "cluster.replication.quorum=strict"],
     );
-    assert!(!cured.says("added to the load"), "{}", cured.screen);
+    assert!(!cured.says(extra_load), "{}", cured.screen);
     assert!(collapsed.metric("ops.success") < 0.5 && cured.metric("ops.success") > 0.99);
 }

@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::{fixture, numbers, passes};
+use crate::common::{count_with_terms, summary_notices};
 
 #[test]
 #[ignore = "slow"]
@@ -13,9 +14,10 @@ fn requests_in_flight_fail_at_a_crash_without_a_timeout_in_each_store() {
             scenario["store"] = store.into();
             scenario["script"][0]["crash"]["announced"] = is_announced.into();
             scenario["expect"].as_array_mut().unwrap().push(json!({ "property": "all" }));
-            let notices = passes(&scenario)["notices"].to_string();
-            assert!(!notices.contains("times out"), "no time has run out: {notices}");
-            assert_eq!(notices.contains("forwarded to a coordinator that is then killed"), store == "riak-3");
+            let notices = summary_notices(&passes(&scenario));
+            assert_eq!(count_with_terms(&notices, &["times out"]), 0, "no time has run out: {notices:?}");
+            let has_gap = count_with_terms(&notices, &["forwarded", "coordinator", "killed"]) > 0;
+            assert_eq!(has_gap, store == "riak-3", "{notices:?}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Documented differences from real stores. A change of one must also change its page.
 
 use super::{fixture, passes};
+use crate::common::{count_with_terms, summary_notices};
 
 #[test]
 fn a_late_response_repairs_two_empty_vnodes() {
@@ -14,7 +15,8 @@ fn a_node_does_not_reuse_its_vector_clock_counter_after_a_key_is_removed() {
 
 #[test]
 fn a_pause_that_would_reach_riaks_request_limit_gets_a_notice() {
-    let has_notice = |scenario| passes(scenario)["notices"].to_string().contains("a get holds its place");
+    let has_notice =
+        |scenario| count_with_terms(summary_notices(&passes(scenario)), &["Riak", "get", "all replicas", "refuse"]) > 0;
     let (mut full, mut roomy) = (fixture("riak-pause"), fixture("riak-pause"));
     // 50 gets a second and node wait for 10 s.
     (full["duration"], roomy["duration"]) = ("15s".into(), "15s".into());

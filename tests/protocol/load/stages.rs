@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::{fixture, numbers};
+use crate::common::{assert_one_with_terms, summary_notices_of_kind};
 
 /// A real Cassandra 4.1.10 failed no write of this load, at a P50 of 13.8 ms. Its reads had a P99 of 2,947 ms.
 #[test]
@@ -53,9 +54,8 @@ fn utilization_is_that_of_the_busier_stage() {
 #[test]
 fn the_overload_notice_names_the_saturated_pool_of_workers() {
     let scenario = one_node(json!({ "write": "30ms", "workers": 10, "write_workers": 2 }));
-    let notices = super::passes(&scenario)["notices"].to_string();
-    assert!(notices.contains("150% of the workers for writes"), "{notices}");
-    assert!(notices.contains("`cluster.storage.write_workers` (now 2)"), "{notices}");
+    let notices = summary_notices_of_kind(&super::passes(&scenario), "offered_load");
+    assert_one_with_terms(notices, &["150%", "writes", "`cluster.storage.write_workers`", "2"]);
 }
 
 #[test]

@@ -3,19 +3,22 @@
 use serde_json::{Value as Json, json};
 
 use super::{fixture, passes};
+use crate::common::{count_with_terms, summary_notices};
 
-fn says(scenario: &Json, words: &str) -> bool {
-    passes(scenario).to_string().contains(words)
+const TOO_LARGE: &str = "too large";
+
+fn has_notice(scenario: &Json, terms: &[&str]) -> bool {
+    count_with_terms(summary_notices(&passes(scenario)), terms) > 0
 }
 
 #[test]
 fn a_transfer_too_small_to_be_throttled_gets_a_notice() {
     let mut scenario = fixture("small-throttle");
-    assert!(says(&scenario, "`batch` is too large for `cluster.transfer.throttle`"));
+    assert!(has_notice(&scenario, &["`batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
     // A seventh of 1,500 copies of 1 kB takes 12 s from six sources at 3 kB/s, less one batch.
     scenario["cluster"]["transfer"]["batch"] = json!("2kB");
     scenario["expect"] = json!([{ "metric": "movement.time", "above": "11s" }]);
-    assert!(!says(&scenario, "too large"));
+    assert!(!has_notice(&scenario, &[TOO_LARGE]));
 }
 
 /// A node misses one value, which is worth 100 s or 0.1 s of the throttle.
@@ -37,8 +40,8 @@ fn a_value_too_large_for_the_hint_or_repair_throttle_gets_a_notice() {
                 ]
             });
             scenario["cluster"][mechanism] = json!({ "throttle": "1kB/s" });
-            let words = format!("values are too large for `cluster.{mechanism}.throttle`");
-            assert_eq!(says(&scenario, &words), escapes, "{mechanism}, {size}");
+            let field = format!("`cluster.{mechanism}.throttle`");
+            assert_eq!(has_notice(&scenario, &["values", TOO_LARGE, &field]), escapes, "{mechanism}, {size}");
         }
     }
 }

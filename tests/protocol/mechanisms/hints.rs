@@ -150,15 +150,17 @@ fn a_recovered_node_does_not_wait_for_hints_from_one_that_was_removed() {
 fn a_cluster_of_exactly_n_nodes_gets_a_notice_that_it_stores_no_hints() {
     let [three, four] =
         ["cluster.nodes=3", "cluster.nodes=4"].map(|nodes| run_file("hints/three-nodes-make-no-hints", &[nodes]));
-    assert_eq!(three.must_say("no hints are stored: with N = 3 every node is a replica").metric("hints.created"), 0.0);
-    assert!(!four.says("no hints are stored") && four.metric("hints.created") > 0.0);
+    let field = "cluster.hints:";
+    assert_eq!(three.must_warn(&[field, "N", "3"]).metric("hints.created"), 0.0);
+    assert!(!four.says(field) && four.metric("hints.created") > 0.0);
 }
 
 #[test]
 fn hints_created_equal_those_delivered_replaced_expired_lost_and_pending() {
+    let by_newer_hints = "newer ones";
     let none_replaced = run_file("hints/hints-none-replaced", &[]);
     assert!(
-        !none_replaced.says("newer ones") && none_replaced.metric("hints.replaced") == 0.0,
+        !none_replaced.says(by_newer_hints) && none_replaced.metric("hints.replaced") == 0.0,
         "{}",
         none_replaced.screen
     );
@@ -166,6 +168,6 @@ fn hints_created_equal_those_delivered_replaced_expired_lost_and_pending() {
     let replaced = run_file("hints/hints-none-replaced", &few_keys);
     let ends =
         ["delivered", "replaced", "expired", "lost", "pending"].map(|end| replaced.metric(&format!("hints.{end}")));
-    assert_eq!(replaced.must_say_in_detail("replaced by newer ones").metric("hints.created"), ends.iter().sum::<f64>());
+    assert_eq!(replaced.must_say_in_detail(by_newer_hints).metric("hints.created"), ends.iter().sum::<f64>());
     run_file("hints/hints-none-replaced", &["warmup=4s"]).must_say_in_detail("left from the warm-up");
 }

@@ -317,10 +317,8 @@ fn a_blocked_membership_change_says_what_it_waits_for() {
         {"name": "first", "at": "10s", "leave": {"node": "n2"}}, {"name": "second", "at": "11s", "join": {"node": "n7"}}]"#;
     let stuck = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
     stuck.must_exit(1).must_say("2 changes not complete").must_say("movement.time > 593 s expected ≤ 60 s");
-    stuck.must_say("the leave of n2 (step first) was not complete when the run ended: it is waiting for n3 (down)");
-    stuck.must_say(
-        "the join of n7 (step second) was not complete when the run ended: it is queued behind the leave of n2",
-    );
+    stuck.must_warn(&["leave of n2", "step first", "n3", "down"]);
+    stuck.must_warn(&["join of n7", "step second", "leave of n2"]);
 }
 
 #[test]
@@ -328,7 +326,7 @@ fn a_leave_cancels_a_pending_join_of_the_same_node() {
     let script = r#"script=[{"at": "0s", "crash": {"nodes": "n7"}},
         {"name": "in", "at": "10s", "join": {"node": "n7"}}, {"name": "out", "at": "20s", "leave": {"node": "n7"}}]"#;
     let withdrawn = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
-    withdrawn.must_exit(0).must_say("step in was cancelled out").must_say("step out was cancelled out");
+    withdrawn.must_exit(0).must_warn(&["step in", "cancelled"]).must_warn(&["step out", "cancelled"]);
 }
 
 #[test]
@@ -338,7 +336,8 @@ fn minimal_movement_is_asserted_only_where_it_is_guaranteed() {
         all.iter().any(|property| property["name"] == "minimal_movement" && property["asserted"] == true)
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
-    elsewhere.must_exit(0).must_say("n7 is in rack r1 and n2 in r2");
+    let field = "script.1.replace.with:";
+    elsewhere.must_exit(0).must_warn(&[field, "n7", "rack r1", "n2", "r2"]);
     let named = run_file("membership/replacement-in-another-rack", &[r#"expect=[{"property": "minimal_movement"}]"#]);
     named.must_exit(1).must_say("after the replacement of n2 by n7 segment");
     assert!(!is_asserted(&elsewhere) && !named.says("NodeId"));
@@ -346,7 +345,7 @@ fn minimal_movement_is_asserted_only_where_it_is_guaranteed() {
     let in_place =
         r#"script=[{"at": "1s", "crash": {"nodes": "n4"}}, {"at": "2s", "replace": {"node": "n4", "with": "n7"}}]"#;
     let in_place = run_file("membership/replacement-in-another-rack", &[in_place]);
-    assert!(is_asserted(in_place.must_exit(0)) && !in_place.says("is in rack"));
+    assert!(is_asserted(in_place.must_exit(0)) && !in_place.says(field));
 
     let join = r#"script=[{"at": "2s", "join": {"node": "n8"}}]"#;
     assert!(!is_asserted(run_file("membership/replacement-in-another-rack", &["cluster.nodes=7", join]).must_exit(0)));

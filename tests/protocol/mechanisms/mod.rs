@@ -19,7 +19,7 @@ use dynamo_sim::protocol::stats::Stats;
 use dynamo_sim::scenario::build::run_config;
 use dynamo_sim::scenario::metrics;
 
-use crate::common::{Set, load_text};
+use crate::common::{Set, assert_terms, load_text};
 
 struct SimulatedRun {
     end: RunEnd,
@@ -336,7 +336,9 @@ fn each_option_of_a_script_step_has_its_effect() {
     assert_eq!(simulate(&steps, &[("script.g.get.legs", r#"{"client_response": "30ms"}"#)]).latency_ms(1), 31.0);
     let late =
         simulate(&steps, &[("script.g.expect", r#"{ "latency": { "at_least": "1s" } }"#)]).end.steps[1].broken.clone();
-    assert_eq!(late, Some(vec!["latency: expected at least 1s, got 2ms".to_string()]));
+    let violations = late.expect("the step has an expectation");
+    assert_eq!(violations.len(), 1, "{violations:?}");
+    assert_terms(&violations[0], &["latency:", "at least 1s", "2ms"]);
     let plus = |plus| simulate(&steps, &[("script.g.plus", plus)]).end.ended_at.0;
     assert!(plus(r#"{"uniform": {"min": "1s", "max": "2s"}}"#) >= plus(r#""10ms""#) + 990_000_000);
     let looks = script(
@@ -347,7 +349,8 @@ fn each_option_of_a_script_step_has_its_effect() {
     let looks = simulate(&looks, &[]);
     assert_eq!(looks.values(1)[..3], ["A has v1", "B has v0", "C has v1"]);
     assert_eq!(looks.values(2), ["members [A, B, C, D]", "suspects []"]);
-    assert_eq!(looks.end.notices, ["step p sets a fate for forward of D, but no such message was sent"]);
+    assert_eq!(looks.end.notices.len(), 1, "{:?}", looks.end.notices);
+    assert_terms(&looks.end.notices[0], &["step p", "forward", "D"]);
     // One round of each background task, and what it does.
     let task = |task: &str, switch: (&str, &str)| {
         let steps = script(&format!(

@@ -7,6 +7,9 @@ use serde_json::{Value as Json, json};
 use super::scenario;
 use crate::common::{folder, one_line};
 
+/// Screens have this phrase only if requests wait, or would wait, for a coordinator to admit them.
+const FOR_ADMISSION: &str = "for admission";
+
 /// Twelve gets a second, each of 100 ms, for one place.
 fn crowded() -> Json {
     let mut crowded = scenario(1, json!("unlimited"), 12);
@@ -20,10 +23,10 @@ fn runs_sweeps_and_traces_report_requests_that_waited_for_admission() {
     let folder = folder(&[("a.json", &crowded().to_string())]);
     for command in ["run a.json --out one", "run a.json --seeds 3 --out three"] {
         let screen = one_line(&folder.ok(command));
-        assert!(screen.contains("waited for admission"), "{screen}");
+        assert!(screen.contains(FOR_ADMISSION), "{screen}");
     }
     let screen = folder.ok("run a.json --set cluster.coordination.admission.limit=50 --out idle");
-    assert!(!one_line(&screen).contains("for admission"), "{screen}");
+    assert!(!one_line(&screen).contains(FOR_ADMISSION), "{screen}");
     let trace = folder.ok("trace a.json --format json");
     for event in ["awaits_admission", "admitted", "not_admitted"] {
         assert!(trace.contains(&format!("\"{event}\"")), "{event}");

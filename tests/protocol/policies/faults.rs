@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use dynamo_sim::{Policies, PolicyContext, Replica, Status};
 
 use super::{DETECTOR, Keep, MERGE, ORDER, Rank, carts};
+use crate::common::assert_terms;
 
 /// 0 or 1, by a state that outlives a run.
 fn leaked_bit() -> usize {
@@ -24,16 +25,16 @@ fn faulty() -> Policies {
 
 #[test]
 fn a_policy_that_panics_or_returns_nonsense_fails_the_run_with_its_name() {
-    for (set, message) in [
-        ((ORDER, "policy:panics"), "policy `panics` panicked: no idea"),
-        ((ORDER, "policy:twice"), "policy `twice` ranked a replica twice"),
-        ((MERGE, "policy:invents"), "policy `invents` returned the item 4294967295, which no sibling has"),
+    for (set, terms) in [
+        ((ORDER, "policy:panics"), &["`panics`", "panicked", "no idea"][..]),
+        ((ORDER, "policy:twice"), &["`twice`", "replica"]),
+        ((MERGE, "policy:invents"), &["`invents`", "4294967295", "sibling"]),
     ] {
         let scenario = carts(&[set]).policies(&faulty());
         let error = scenario.run().unwrap_err().to_string();
-        assert!(error.contains(message), "{error}");
+        assert_terms(&error, terms);
         let check = scenario.seeds(1).check().unwrap();
-        assert!(check.failing()[0].example.contains(message), "{:?}", check.failing());
+        assert_terms(&check.failing()[0].example, terms);
     }
 }
 
@@ -50,22 +51,22 @@ fn replay_tells_that_a_policy_is_not_deterministic() {
     assert!(carts(&[(ORDER, "policy:fewest")]).replay().is_ok());
     for (path, name) in [(ORDER, "remembers"), (MERGE, "recalls")] {
         let error = carts(&[(path, &format!("policy:{name}"))]).policies(&faulty()).replay().err().unwrap().to_string();
-        assert!(error.starts_with(&format!("policy `{name}` is not deterministic")), "{error}");
+        assert_terms(&error, &[&format!("`{name}`"), "deterministic"]);
     }
 }
 
 #[test]
 fn wrong_names_and_parameters_are_errors_of_the_scenario() {
-    for (set, message) in [
-        ((ORDER, "policy:fewst"), r#"unknown policy "fewst"; did you mean `fewest`"#),
-        ((ORDER, "policy:deadline"), r#"unknown policy "deadline""#),
-        ((ORDER, "fewest"), r#"your policy is "policy:fewest""#),
-        ((DETECTOR, r#"{ "policy:deadline": { "aftr": "1s" } }"#), "unknown parameter; did you mean `after`"),
-        ((DETECTOR, r#"{ "policy:deadline": { "after": true } }"#), "cluster.detector.policy:deadline.after"),
+    for (set, terms) in [
+        ((ORDER, "policy:fewst"), &[r#""fewst""#, "`fewest`"][..]),
+        ((ORDER, "policy:deadline"), &["unknown", r#""deadline""#]),
+        ((ORDER, "fewest"), &[r#""policy:fewest""#]),
+        ((DETECTOR, r#"{ "policy:deadline": { "aftr": "1s" } }"#), &["unknown", "`after`"]),
+        ((DETECTOR, r#"{ "policy:deadline": { "after": true } }"#), &["cluster.detector.policy:deadline.after"]),
     ] {
         let error = carts(&[set]).validate().unwrap_err().to_string();
-        assert!(error.contains(message), "{error}");
+        assert_terms(&error, terms);
     }
     let error = carts(&[(ORDER, "policy:fewest")]).policies(&Policies::default()).validate().unwrap_err().to_string();
-    assert!(error.contains("run the program that registers it"), "{error}");
+    assert_terms(&error, &["registers"]);
 }

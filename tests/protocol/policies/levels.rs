@@ -4,7 +4,7 @@ use dynamo_sim::ConsistencyLevel::{self, Count};
 use dynamo_sim::{Levels, Policies, PolicyContext, Request, RequestKind, RequestResult, Run, Scenario, Status};
 
 use super::carts;
-use crate::common::root;
+use crate::common::{assert_terms, root};
 
 /// A policy without a memory.
 struct Choose(fn(&mut PolicyContext, &Request<'_>) -> ConsistencyLevel);
@@ -96,18 +96,19 @@ fn requests_with_policy_chosen_consistency_levels_violate_no_invariant_under_fau
 
 #[test]
 fn invalid_level_policies_are_refused() {
-    for (set, message) in [
-        (("levels.r", "[1, 4]"), "clients.users.levels.r: 4 exceeds"),
-        (("levels.r", "[]"), "clients.users.levels.r: needs at least one level"),
-        (("levels.r", r#"["any"]"#), "a level of writes only"),
-        (("levels.r", r#"[{ "count": 2, "of": "owners" }]"#), "not a level that a policy can name"),
-        (("levels.by", "Coin"), "not a policy"),
-        (("levels.by", "policy:two"), "policy `two` returned the level 2, which is not listed for a "),
-        (("levels.by", "policy:two"), ", at 1.0"),
+    for (set, terms) in [
+        (("levels.r", "[1, 4]"), &["clients.users.levels.r:", "4", "exceeds"][..]),
+        (("levels.r", "[]"), &["clients.users.levels.r:", "at least one"]),
+        (("levels.r", r#"["any"]"#), &[r#""any""#, "writes"]),
+        (("levels.r", r#"[{ "count": 2, "of": "owners" }]"#), &["policy", r#""quorum""#]),
+        (("levels.by", "Coin"), &["not a policy"]),
     ] {
         let error = scenario(&[set]).run().unwrap_err().to_string();
-        assert!(error.contains(message), "{error}");
+        assert_terms(&error, terms);
     }
+    let error = scenario(&[("levels.by", "policy:two")]).run().unwrap_err().to_string();
+    assert_terms(&error, &["`two`", "level 2", "listed"]);
+    assert!(error.contains("at 1.0"), "the time is missing: {error}");
     let failing = scenario(&[("keys", "null")])
         .set("failures", r#"{ "disk": { "mtbf": "1000d", "replaced_after": "1h" } }"#)
         .unwrap();

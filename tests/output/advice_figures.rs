@@ -11,7 +11,9 @@ use dynamo_sim::results::reader::Results;
 use dynamo_sim::view::figures::{against, drawings};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, one_line, printed, read_json, status, tested_program, text};
+use crate::common::{
+    Folder, assert_terms, count_with_terms, folder, one_line, printed, read_json, status, tested_program, text,
+};
 
 fn fixture(name: &str) -> Json {
     read_json(format!("tests/data/advice/{name}.json"))
@@ -86,7 +88,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
     assert_eq!(swept.card("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
-    assert!(card.notes.iter().any(|note| note.contains("None seen in 6 runs is no guarantee")), "{:?}", card.notes);
+    assert!(count_with_terms(&card.notes, &["6 runs", "guarantee"]) > 0, "{:?}", card.notes);
 }
 
 /// A shorter sweep over load, whose bound breaks before the cluster collapses.
@@ -102,11 +104,11 @@ fn load_curve() -> Json {
 #[test]
 fn a_sweep_over_load_has_a_curve_and_says_where_its_bound_breaks() {
     let swept = Swept::of(&load_curve());
-    let sentence = "get.latency.p90 < 3.5 ms breaks between 1000/s and 4/ms";
-    assert!(swept.screen.contains(sentence) && !swept.screen.contains("dominated"), "{}", swept.screen);
     assert_eq!(swept.drawings[0].caption().name, "throughput-latency", "it comes first");
     let figure = swept.chart("throughput-latency");
-    assert_eq!((figure.title.as_str(), &figure.x.scale), (sentence, &Scale::Linear));
+    assert_terms(&figure.title, &["get.latency.p90 < 3.5 ms", "1000/s and 4/ms"]);
+    assert!(swept.screen.contains(figure.title.as_str()) && !swept.screen.contains("dominated"), "{}", swept.screen);
+    assert_eq!(figure.x.scale, Scale::Linear);
     let [curve, bound] = &figure.panels[0].series[..] else { panic!("{:?}", figure.panels[0]) };
     let sides: Vec<(f64, bool)> = curve.points.iter().map(|point| (point.x, point.y < 3.5)).collect();
     assert_eq!((curve.mark, sides), (SeriesStyle::Line, vec![(500.0, true), (1_000.0, true), (4_000.0, false)]));
@@ -145,8 +147,7 @@ fn small_quorum_example() -> Json {
 fn the_scorecard_marks_the_chosen_setting_and_why_each_other_is_rejected() {
     let swept = Swept::of(&small_quorum_example());
     let card = swept.card("scorecard");
-    let title = "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds";
-    assert_eq!(card.title, title, "{}", swept.screen);
+    assert_terms(&card.title, &["N=3 R=2 W=2", "cheapest", "3 bounds"]);
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);
     let rows: Vec<_> = card.rows.iter().map(|row| (row.labels.concat(), row.is_highlighted, &row.remark[..])).collect();

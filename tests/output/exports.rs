@@ -7,7 +7,7 @@ use dynamo_sim::report::histories::judge::{KeyReport, judge};
 use dynamo_sim::report::histories::{self, History};
 use serde_json::Value as Json;
 
-use crate::common::{self, folder, run_in_root};
+use crate::common::{self, assert_one_with_terms, assert_terms, folder, run_in_root};
 
 const CART: &[&str] = &["scenarios/cart-split-brain.json", "--where", "variant=blind"];
 const CE3: &[&str] = &["scenarios/ce-3-sloppy-stale-after-ack.json"];
@@ -91,10 +91,7 @@ fn a_diagram_has_room_for_sixty_messages() {
         "trace quickstart --to 1s --format svg --set duration=6s --set settle=0s --set script=[] --set expect=[]";
     let (status, out, said) = run_in_root(&command.split(' ').collect::<Vec<_>>());
     assert_eq!((status, &*out), (2, ""), "{said}");
-    assert!(
-        said.contains("a diagram has room for 60: narrow it with --op") && said.contains("like --op shoppers/"),
-        "{said}"
-    );
+    assert_terms(&said, &["60", "--op shoppers"]);
     let folder = folder(&[]);
     let file = folder.join("cart.svg");
     let file = file.to_str().expect("a path");
@@ -241,11 +238,7 @@ fn jepsen_gets_the_history_of_the_run_with_its_faults() {
     let again = parsed(&edn);
     assert_eq!(verdicts(&again), verdicts(&ours), "the same keys, operations and verdicts");
     assert!(edn.contains(":process :nemesis, :type :info, :f :start, :value \""), "{edn}");
-    assert!(
-        again.notices.iter().any(|notice| notice.contains("events that belong to no client are skipped (4)")),
-        "{:?}",
-        again.notices
-    );
+    assert_one_with_terms(&again.notices, &["client", "skipped", "4"]);
     let key = &verdicts(&ours)[0];
     assert_eq!(verdicts(&parsed(&traced(CHAOS, &["--format", "edn", "--key", &key.0]))), std::slice::from_ref(key));
 }

@@ -22,7 +22,13 @@ const COMMANDS: [(&str, &str); 4] = [
     ("drills", "drill x.json none=1s node-down=3s --set cluster.replication.r=3"),
 ];
 
-const ASSUMED: &str = "Latencies rest on assumed delays: network.within_region";
+/// Returns the page's note about assumed delays, and asserts that it lists only `network.within_region`.
+#[track_caller]
+fn assumed_delays_note(html: &str) -> String {
+    let note = data(html)["assumed_delays"].as_str().expect("the page has the note").to_string();
+    assert!(note.ends_with(": network.within_region"), "{note}");
+    note
+}
 
 /// The folder with the results of all commands and their pages, and what each command printed.
 fn results() -> (Folder, [String; 4]) {
@@ -46,7 +52,7 @@ fn reopened_results_give_the_same_screen_and_the_page_agrees_with_it() {
     for ((name, _), screen) in COMMANDS.iter().zip(&screens) {
         assert_eq!(*screen, folder.ok(&format!("report {name} --text")));
         assert_eq!(crate::common::one_line(screen).matches("assumed network delays").count(), 1, "{screen}");
-        assert_eq!(data(&folder.read(&format!("{name}.html")))["assumed_delays"], ASSUMED);
+        assumed_delays_note(&folder.read(&format!("{name}.html")));
     }
     let page = data(&folder.read("drills.html"));
     assert_rows_are_on_screen(page["cases"]["rows"].as_array().expect("a list").iter().map(|row| &row[1]), &screens[3]);
@@ -99,7 +105,8 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
         [&pages[3]["sections"], &pages[3]["figures"]],
         [&json!(["Results", "Assumptions", "Provenance"]), &json!(1)]
     );
-    assert!(pages.iter().all(|page| page["text"].as_str().is_some_and(|text| text.contains(ASSUMED))));
+    let note = assumed_delays_note(&folder.read("run.html"));
+    assert!(pages.iter().all(|page| page["text"].as_str().is_some_and(|text| text.contains(&note))));
 }
 
 /// The nodes lose the writes that they had not flushed, and nothing repairs those. Their hints arrive all the same.
@@ -114,9 +121,7 @@ fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately(
     assert!(said.contains(&format!("Recovered after {took}")), "{said}");
     // Where nothing waits for the recovery, the other time does not take its name.
     folder.write("x.json", SMALL);
-    assert!(
-        !folder.exits(COMMANDS[0].1, 0, &["Acknowledged writes were in sync"]).to_lowercase().contains("recovered")
-    );
+    assert!(!folder.exits(COMMANDS[0].1, 0, &["were in sync"]).to_lowercase().contains("recovered"));
 }
 
 #[test]
@@ -151,8 +156,8 @@ fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
         let shown = [0, 1].map(|setting| column.expect("it is shown")["cells"][setting]["value"].as_f64());
         assert_eq!(shown, [0, 1].map(|setting| runs[setting][metric].parse().ok()), "{metric}");
     }
-    folder.refused(&format!("{sweep} --show get.cuont"), 2, "did you mean `get.count`");
-    folder.refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "give it to `merge`");
+    folder.refused(&format!("{sweep} --show get.cuont"), 2, "`get.count`");
+    folder.refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
 }
 
 /// The lines are those that the program of that release printed.

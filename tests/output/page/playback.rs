@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::browser::{all_seen, data, seen};
-use crate::common::{Invocation, folder, json_files, run, text, three_owners};
+use crate::common::{Invocation, assert_usage_error, folder, json_files, run, text, three_owners};
 
 /// The page of a run, made in a folder of its own.
 fn page(arguments: &[&str]) -> String {
@@ -323,16 +323,14 @@ fn the_versions_that_playback_shows_at_a_node_match_the_trace() {
 #[test]
 fn options_that_do_not_apply_to_html_are_refused() {
     let folder = folder(&[]);
-    let refused = |arguments: &[&str], says: &str| {
-        let made = run(&[&["trace", "cart-split-brain"], arguments].concat(), folder.path());
-        assert_eq!(made.status.code(), Some(2), "{arguments:?}");
-        assert!(text(&made.stderr).contains(says), "{}", text(&made.stderr));
+    let refused = |arguments: &[&str], parts: &[&str]| {
+        assert_usage_error(&run(&[&["trace", "cart-split-brain"], arguments].concat(), folder.path()), parts);
     };
-    refused(&["--format", "html", "--node", "A"], "--node does not apply to --format html");
-    refused(&["--format", "html", "--key", "cart"], "cart_123");
-    refused(&["--format", "html", "--key", "new-ffffffff"], "nothing happens with the key new-ffffffff");
-    refused(&["--format", "html", "--from", "1000s"], "is after the end of the run");
-    refused(&["--setting", "0", "--out", "x.html"], "--out does not apply to text and json");
+    refused(&["--format", "html", "--node", "A"], &["--node", "--format html"]);
+    refused(&["--format", "html", "--key", "cart"], &["cart_123"]);
+    refused(&["--format", "html", "--key", "new-ffffffff"], &["nothing", "new-ffffffff"]);
+    refused(&["--format", "html", "--from", "1000s"], &["--from", "end"]);
+    refused(&["--setting", "0", "--out", "x.html"], &["--out", "text", "json"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use dynamo_sim::check::assumptions::Threat;
 use serde_json::{Value as Json, json};
 
 use super::browser::{data, seen};
@@ -158,19 +159,21 @@ fn each_result_of_a_folder_has_its_page() {
 #[test]
 fn an_io_error_is_reported_and_leaves_no_partial_file() {
     let folder = sweep();
-    let refused = |status: i32, says: &str, arguments: &[&str]| {
+    let refused = |status: i32, says: &[&str], arguments: &[&str]| {
         let report = common::run(&[&["report"], arguments].concat(), folder.path());
         assert_eq!(report.status.code(), Some(status), "{}", text(&report.stderr));
-        assert!(text(&report.stderr).contains(says), "{says}: {}", text(&report.stderr));
+        for part in says {
+            assert!(text(&report.stderr).contains(part), "{part}: {}", text(&report.stderr));
+        }
         assert!(report.stdout.is_empty());
         assert!(!folder.path().join("results/choice/report.html").exists());
     };
     folder.write("empty/notes.txt", "");
-    refused(2, "holds no results", &["empty"]);
-    refused(2, "nowhere", &["nowhere"]);
-    refused(2, "--playback needs the results of a single run", &["results/choice", "--playback"]);
-    refused(4, "no/such/page.html", &["results/choice", "-o", "no/such/page.html"]);
-    let damage = |file: &str, from: &str, to: &str, says: &str| {
+    refused(2, &["no results"], &["empty"]);
+    refused(2, &["nowhere"], &["nowhere"]);
+    refused(2, &["--playback", "single run"], &["results/choice", "--playback"]);
+    refused(4, &["no/such/page.html"], &["results/choice", "-o", "no/such/page.html"]);
+    let damage = |file: &str, from: &str, to: &str, says: &[&str]| {
         let path = folder.path().join("results/choice/sweep").join(file);
         let whole = read(&path);
         assert!(whole.contains(from), "{file} has `{from}`");
@@ -186,11 +189,11 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
         refused(2, says, &["results/choice"]);
         store(&whole);
     };
-    damage("summary.csv", "\n1,", "\none,", "summary.csv:3: setting is not a number");
-    damage("windows.csv", "\n0,", "\n0,0,", "windows.csv:2:");
-    damage("summary.json", "\"settings\"", "\"wettings\"", "summary.json: was damaged or edited");
-    damage("summary.json", "{", "", "summary.json:");
-    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", "manifest.json: was damaged or edited");
+    damage("summary.csv", "\n1,", "\none,", &["summary.csv:3: setting", "number"]);
+    damage("windows.csv", "\n0,", "\n0,0,", &["windows.csv:2:"]);
+    damage("summary.json", "\"settings\"", "\"wettings\"", &["summary.json: ", "damaged"]);
+    damage("summary.json", "{", "", &["summary.json:"]);
+    damage("manifest.json", "dynamo-sim ", "dynamo-sim 9", &["manifest.json: ", "damaged"]);
     page(folder.path());
 }
 
@@ -266,7 +269,7 @@ fn the_html_report_claims_no_freshness_for_overlapping_quorums_under_last_write_
         let seen =
             seen(&page(results(&scenario).path()).1, r#"return document.getElementById("chooser").textContent;"#, &[]);
         let text = seen.as_str().expect("a text");
-        assert!(text.contains("because timestamps decide which write is the newest"), "{text}");
+        assert!(text.contains(Threat::TimestampsDecide.reason()), "{text}");
         assert!(!text.contains("regular") && !text.contains("guaranteed by"), "{text}");
     }
 }

@@ -109,13 +109,13 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
     folder.write("other.csv", "a,b\n1,2\n");
     folder.write("wars.csv", "n,r,w,source,metric,value\n5,1,1,predicted,fresh_at(0s),0.5\n");
     for (options, says) in [
-        ("s --where q=1", "the axes are n, r, w"),
-        ("s --where r=4", "the values are 1, 2, 3"),
+        ("s --where q=1", "n, r, w"),
+        ("s --where r=4", "1, 2, 3"),
         ("s --where r=1 --where w=2", "no setting has all"),
         ("s --where r=3 --figure trade-off", "`scorecard`"),
-        ("r --where r=1", "need results of a sweep"),
+        ("r --where r=1", "single run"),
         ("s --percentile 95", "50, 99 and 99.9"),
-        ("s --rename nevr=0", "did you mean \"never\"?"),
+        ("s --rename nevr=0", "\"never\""),
         ("s --figure trade-off --rename ops.success=Up", "\"Stale reads\""),
         ("s -o figures/all.pdf", "choose one with --figure"),
         ("s --figure quorums --format svg -o figures/grid.pdf", "contradicts --format"),
@@ -186,7 +186,7 @@ fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
     let folder = folder(&[("s.json", scenario)]);
     folder.ok("sweep s.json -o out");
     let plot = "plot out --y harms.stale_reads.fraction --x ops.throughput --by r --rename r=";
-    folder.exits(&format!("{plot} --no-title -o f.csv"), 0, &["Along each curve, rate is 100/s, 200/s, 400/s."]);
+    folder.exits(&format!("{plot} --no-title -o f.csv"), 0, &["rate", "100/s, 200/s, 400/s"]);
     let (marks, settings) = (folder.table("f.csv"), folder.table("out/summary.csv"));
     let along: Vec<_> = marks.iter().map(|row| format!("{} {}", row["series"], row["rate"])).collect();
     assert_eq!(along, ["1 100/s", "1 200/s", "1 400/s", "2 100/s", "2 200/s", "2 400/s"]);

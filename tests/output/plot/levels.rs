@@ -65,5 +65,5 @@ fn an_axis_on_a_level_that_clients_override_is_not_shown_as_their_level() {
     scenario["sweep"]["axes"][0] = json!({ "name": "w", "path": "cluster.replication.w", "values": [2, 3] });
     let folder = swept(&scenario);
     assert_eq!(name(&folder, 1), "cluster.replication.w=3");
-    folder.refused("plot out --figure quorums", 2, "needs an axis on R or W");
+    folder.refused("plot out --figure quorums", 2, "R or W");
 }

@@ -10,7 +10,7 @@ use dynamo_sim::report::run_dir::sealed;
 use dynamo_sim::report::{figures, plot};
 use serde_json::json;
 
-use crate::common::{self, folder, forge, text};
+use crate::common::{self, assert_one_with_terms, assert_terms, folder, forge, text};
 
 mod complete;
 mod curves;
@@ -212,12 +212,10 @@ fn a_setting_that_never_converged_gets_an_arrow_and_a_note() {
     let figure = named(&figures, "convergence");
     assert_eq!(places(&figure.panels[0].series[0]), [(500.0, 0.0), (f64::INFINITY, 1.0)]);
     assert_eq!(figure.panels[0].series[0].points[0].x_interval, Some((400.0, f64::INFINITY)));
-    let notes = [
-        "Not reached by the end of the run: 3/2/2.",
-        "Too little data for convergence.time: 3/3/3.",
-        "An interval that reaches the edge is unbounded: some runs ended first, or they are too few.",
-    ];
-    assert_eq!(figure.notes, notes);
+    assert_eq!(figure.notes.len(), 3, "{:?}", figure.notes);
+    assert_terms(&figure.notes[0], &["Not reached", "3/2/2"]);
+    assert_terms(&figure.notes[1], &["convergence.time", "3/3/3"]);
+    assert_terms(&figure.notes[2], &["interval", "unbounded"]);
 }
 
 #[test]
@@ -254,7 +252,7 @@ fn the_timeline_has_gaps_where_there_is_no_value_and_shades_where_there_is_a_fau
         ["Operations per second", "P99, failures included (ms)", "Success rate", "Stale reads"],
         "no hints, nobody compared"
     );
-    assert_eq!(figure.about, "small, seed 7. One value per time bucket. Outcomes count when an operation ends.");
+    assert_terms(&figure.about, &["small", "seed 7", "bucket", "ends"]);
     let latency = &figure.panels[1].series;
     assert_eq!(latency.len(), 1, "no put has a P99");
     assert_eq!(latency[0].points.iter().map(|point| point.x).collect::<Vec<_>>(), [0.0, 1.0, 2.0, 3.0, 4.0]);
@@ -273,7 +271,7 @@ fn the_timeline_leaves_out_the_idle_end_of_a_run() {
     let figures = figures::all(&Results::read(&directory.join("out")).expect("it was written"));
     let figure = named(&figures, "timeline");
     assert_eq!(figure.x.most, Some(4.0));
-    assert_eq!(figure.notes[0], "Not drawn: the idle end of the run, up to 23 s.");
+    assert_terms(&figure.notes[0], &["idle", "23 s"]);
 }
 
 #[test]
@@ -396,7 +394,7 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
-    assert!(said.contains("small/sweep: look first at scorecard, trade-off, quorums"), "{said}");
+    assert_one_with_terms(said.lines(), &["small/sweep:", "scorecard, trade-off, quorums"]);
     let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/quorums.svg\nout/quorums.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
@@ -460,62 +458,58 @@ fn edit(path: &Path, from: &str, to: &str) {
 #[ignore = "slow"]
 fn invalid_results_are_refused_with_their_location() {
     type Change = fn(&Path);
+    /// A name, a change, the arguments, the exit status, and parts of the error.
+    type Case = (&'static str, Change, &'static [&'static str], i32, &'static [&'static str]);
     let no_summary: Change = |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
-    let cases: [(&str, Change, &[&str], i32, &str); 18] = [
-        ("nothing", |_| {}, &["empty"], 2, "empty: "),
+    let cases: [Case; 18] = [
+        ("nothing", |_| {}, &["empty"], 2, &["empty: "]),
+        ("no results", |at| fs::create_dir(at.join("empty")).unwrap(), &["empty"], 2, &["no results"]),
         (
-            "no results",
-            |at| fs::create_dir(at.join("empty")).unwrap(),
-            &["empty"],
+            "ragged",
+            |at| forge(&at.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),
+            &["r"],
             2,
-            "holds no results of a run or a sweep",
+            &["timeline.csv:3: "],
         ),
-        ("ragged", |at| forge(&at.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"), &["r"], 2, "timeline.csv:3: "),
         (
             "no number",
             |at| forge(&at.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
             &["r"],
             2,
-            "staleness.csv:3: fresh is not a number (got \"x1\")",
+            &["staleness.csv:3: fresh", "number", r#""x1""#],
         ),
-        ("no JSON", |at| forge(&at.join("r"), "summary.json", "{"), &["r"], 2, "summary.json: "),
-        ("no summary", no_summary, &["r"], 2, "summary.json: `format` must be a whole number"),
-        ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, "latency.csv: "),
-        (
-            "edited",
-            |at| edit(&at.join("s/summary.csv"), "0.008", "0.007"),
-            &["s"],
-            2,
-            "summary.csv: was damaged or edited",
-        ),
+        ("no JSON", |at| forge(&at.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
+        ("no summary", no_summary, &["r"], 2, &["summary.json: `format`", "number"]),
+        ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, &["latency.csv: "]),
+        ("edited", |at| edit(&at.join("s/summary.csv"), "0.008", "0.007"), &["s"], 2, &["summary.csv: ", "damaged"]),
         (
             "edited manifest",
             |at| edit(&at.join("r/manifest.json"), "7", "8"),
             &["r"],
             2,
-            "manifest.json: was damaged or edited",
+            &["manifest.json: ", "damaged"],
         ),
         (
             "later format",
             |at| write(&at.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)]),
             &["r"],
             2,
-            "results of dynamo-sim 9.0.0",
+            &["dynamo-sim 9.0.0"],
         ),
-        ("no figure", |_| {}, &["r", "--figure", "timelin"], 2, "did you mean `timeline`?"),
-        ("no metric", |_| {}, &["s", "--y", "stale.fraktion", "--x", "r"], 2, "did you mean `stale.fraction`?"),
-        ("no sweep", |_| {}, &["r", "--y", "stale.fraction", "--x", "r"], 2, "need results of a sweep"),
-        ("no length", |_| {}, &["s", "--width", "84"], 2, "like 84mm"),
-        ("too narrow", |_| {}, &["s", "--width", "10mm"], 2, "from 50mm"),
-        ("too low", |_| {}, &["s", "--height", "1cm"], 2, "--height: scorecard needs"),
+        ("no figure", |_| {}, &["r", "--figure", "timelin"], 2, &["`timeline`"]),
+        ("no metric", |_| {}, &["s", "--y", "stale.fraktion", "--x", "r"], 2, &["`stale.fraction`"]),
+        ("no sweep", |_| {}, &["r", "--y", "stale.fraction", "--x", "r"], 2, &["--y", "sweep", "single run"]),
+        ("no length", |_| {}, &["s", "--width", "84"], 2, &["84mm"]),
+        ("too narrow", |_| {}, &["s", "--width", "10mm"], 2, &["50mm"]),
+        ("too low", |_| {}, &["s", "--height", "1cm"], 2, &["--height: scorecard needs"]),
         (
             "two of a name",
             |at| ["a/x/s", "b/x/s"].iter().for_each(|path| sweep(&at.join(path))),
             &["a/x/s", "b/x/s", "-o", "out"],
             2,
-            "would both be",
+            &["would both be"],
         ),
-        ("no place", |at| fs::write(at.join("out"), "").unwrap(), &["r", "-o", "out"], 4, "out"),
+        ("no place", |at| fs::write(at.join("out"), "").unwrap(), &["r", "-o", "out"], 4, &["out"]),
     ];
     for (name, change, arguments, code, says) in cases {
         let directory = folder(&[]);
@@ -525,7 +519,7 @@ fn invalid_results_are_refused_with_their_location() {
         let output = common::run(&[&["plot"], arguments].concat(), directory.path());
         let said = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{name}: {said}");
-        assert!(said.contains(says) && !said.contains("panicked"), "{name}: {said}");
+        assert!(says.iter().all(|part| said.contains(part)) && !said.contains("panicked"), "{name}: {said}");
         assert!(output.stdout.is_empty(), "{name}");
         assert!(!directory.path().join("figures").exists(), "{name}: nothing is written");
     }

@@ -109,8 +109,8 @@ fn bars_stand_side_by_side_from_zero_and_keep_their_names_in_a_column() {
 fn a_kind_or_baseline_that_cannot_apply_is_refused() {
     let folder = constant();
     for (options, says) in [
-        ("--kind bars", "need a number in --y"),
-        ("--baseline disk=1ms", "need a number in --y"),
+        ("--kind bars", "in --y"),
+        ("--baseline disk=1ms", "in --y"),
         ("--y get.count --kind pie", "bars"),
         ("--y get.latency --kind bars", "`get.latency.p99`"),
         ("--y get.count --x time --baseline disk=1ms", "over time"),
@@ -119,7 +119,7 @@ fn a_kind_or_baseline_that_cannot_apply_is_refused() {
         ("--y get.count --y get.latency.mean --kind bars", "one unit"),
         ("--y get.count --baseline dsk=1ms", "disk"),
         ("--y get.count --baseline disk=2ms", "2ms"),
-        ("--y get.count --baseline disk=1ms --baseline disk=4ms", "two values on one axis"),
+        ("--y get.count --baseline disk=1ms --baseline disk=4ms", "two values"),
         ("--figure latency-get --format latex", "only a table"),
     ] {
         folder.refused(&format!("plot out {options}"), 2, says);

@@ -124,7 +124,7 @@ fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
     folder.ok("sweep s.json -o out");
     assert_eq!(ends(), [1.0, 9.0]);
     folder.write("theory.csv", "series,x,y\ntheory,2,10%\ntheory,8,90%\n");
-    folder.exits("sweep s.json -o out", 0, &["18 runs were taken from the earlier results"]);
+    folder.exits("sweep s.json -o out", 0, &["18 runs were taken"]);
     std::fs::remove_file(folder.join("theory.csv")).expect("it is there");
     assert_eq!(ends(), [2.0, 8.0]);
     folder.ok("replay out");

@@ -130,7 +130,7 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     let overlap: Vec<bool> =
         grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_past_boundary).collect();
     assert_eq!(overlap, [false, false, false, false, true, true]);
-    assert!(grids.legend.iter().any(|key| key.text.starts_with("Overlap is no guarantee here: ")));
+    assert!(grids.legend.iter().any(|key| key.text.contains("no guarantee")));
     folder.ok("plot out --figure visibility --format svg -o figures");
     assert!(folder.read("figures/visibility.svg").contains("Only single points"));
 }

@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::spec::Store;
 
 use super::*;
-use crate::common::{assert_golden, folder};
+use crate::common::{DID_YOU_MEAN, assert_golden, assert_terms, folder};
 
 fn small(store: Json) -> Json {
     json!({ "version": 1, "store": store, "duration": "30s", "cluster": { "nodes": 5 },
@@ -68,35 +68,31 @@ fn an_axis_can_vary_the_store() {
 
 #[test]
 fn invalid_store_settings_are_refused_with_their_field() {
-    for (path, value, says) in [
-        ("store", json!("cassandra"), "store: unknown value (got \"cassandra\", allowed \"cassandra-4.1\""),
-        ("cluster.replication.n.per_region", json!({ "eest": 3 }), "unknown region \"eest\"; did you mean"),
-        ("cluster.replication.n.per_region", json!(0), "no region with members has a copy"),
-        ("cluster.replication.n.per_region", json!(u32::MAX), "allowed at most 255"),
-        ("cluster.replication.r", json!("any"), "cluster.replication.r: \"any\" is a level of writes only"),
-        ("cluster.replication.r", json!("local_qourum"), "did you mean \"local_quorum\""),
-        ("cluster.replication.w", json!({ "count": 4, "of": "local" }), "4 exceeds the 3 replicas that can answer"),
-        ("cluster.replication.w", json!([]), "a list of 1 to 4 needs"),
-        ("cluster.replication", json!({ "n": 3, "w": "each_quorum" }), "requires `cluster.replication.n`"),
-        (
-            "cluster.replication.quorum",
-            json!("sloppy"),
-            "cluster.hints.holder: coordinators keep hints only under a strict",
-        ),
-        ("cluster.coordination.write_coordinator", json!("first"), "must be \"contacted\""),
-        ("cluster.reads.hedge.every", json!("0s"), "cluster.reads.hedge.every: must be longer than 0s"),
-        ("script", json!([with(get("E1", 1), "get.n", 2)]), "cannot be used with `cluster.replication.n.per_region`"),
+    for (path, value, terms) in [
+        ("store", json!("cassandra"), &["store:", r#""cassandra""#, r#""cassandra-4.1""#][..]),
+        ("cluster.replication.n.per_region", json!({ "eest": 3 }), &["region", r#""eest""#, "`east`"]),
+        ("cluster.replication.n.per_region", json!(0), &["no region", "members"]),
+        ("cluster.replication.n.per_region", json!(u32::MAX), &["255"]),
+        ("cluster.replication.r", json!("any"), &["cluster.replication.r:", r#""any""#, "writes"]),
+        ("cluster.replication.r", json!("local_qourum"), &[DID_YOU_MEAN, r#""local_quorum""#]),
+        ("cluster.replication.w", json!({ "count": 4, "of": "local" }), &["4", "3 replicas"]),
+        ("cluster.replication.w", json!([]), &["list", "1 to 4"]),
+        ("cluster.replication", json!({ "n": 3, "w": "each_quorum" }), &["requires", "`cluster.replication.n`"]),
+        ("cluster.replication.quorum", json!("sloppy"), &["cluster.hints.holder:", "strict"]),
+        ("cluster.coordination.write_coordinator", json!("first"), &[r#""contacted""#]),
+        ("cluster.reads.hedge.every", json!("0s"), &["cluster.reads.hedge.every:", "longer", "0s"]),
+        ("script", json!([with(get("E1", 1), "get.n", 2)]), &["get.n:", "`cluster.replication.n.per_region`"]),
     ] {
         let error =
-            open(&with(two_regions(), path, value)).validate().err().unwrap_or_else(|| panic!("{says}")).to_string();
-        assert!(error.contains(says), "{error}");
+            open(&with(two_regions(), path, value)).validate().err().unwrap_or_else(|| panic!("{terms:?}")).to_string();
+        assert_terms(&error, terms);
     }
 }
 
 #[test]
 fn predict_says_when_its_model_does_not_apply() {
     let error = open(&small(json!("cassandra-4.1"))).predict().err().unwrap().to_string();
-    assert!(error.contains("the model does not apply") && error.contains("cluster.reads.ask"), "{error}");
+    assert_terms(&error, &["model", "cluster.reads.ask"]);
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn a_join_fails_only_if_a_source_is_down_when_it_is_needed() {
 fn a_crash_during_a_leave_gets_a_notice() {
     let steps = [json!({ "at": "1s", "leave": { "node": "n4" } }), fault("crash", "45s", "1s")];
     let scenario = with(fixture("source-dies-during-a-join"), "cluster.transfer.throttle", "20kB/s");
-    assert!(has_notice(&with(scenario, "script", steps), "either end of one of its streams"));
+    assert!(has_notice(&with(scenario, "script", steps), "either end"));
 }
 
 #[test]

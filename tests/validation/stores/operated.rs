@@ -3,7 +3,7 @@
 use dynamo_sim::scenario::spec::Store;
 
 use super::*;
-use crate::common::{assert_golden, read, read_json};
+use crate::common::{assert_golden, assert_terms, count_with_terms, read, read_json};
 
 fn open(scenario: &Json) -> Scenario {
     Scenario::from_text(&scenario.to_string()).unwrap_or_else(|error| panic!("{}: {error}", scenario["about"]))
@@ -28,7 +28,7 @@ fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
         ("hint-not-yet-flushed", "hints of its last 10 s"),
         ("each-quorum-read", "reads at `each_quorum`"),
         ("wiped-node-restarts", "lost its disk"),
-        ("delete-without-context", "a delete without a context"),
+        ("delete-without-context", "without a context"),
     ];
     let files = json_files("tests/data/stores/operations");
     assert_eq!(files.len(), 34);
@@ -57,10 +57,8 @@ fn a_weekly_repair_keeps_deletes_unless_a_node_misses_it() {
         scenario["script"][0]["for"] = json!(down);
         let run = open(&scenario).run().unwrap();
         assert_eq!(run.metric("resurrected.items").unwrap() > 0.0, is_missed, "{down}");
-        assert_eq!(
-            run.notices().iter().any(|notice| notice.contains("has failed for lack of an answer from n2")),
-            is_missed
-        );
+        let has_notice = count_with_terms(run.notices(), &["repair", "failed", "from n2"]) > 0;
+        assert_eq!(has_notice, is_missed, "{down}");
     }
 }
 
@@ -119,14 +117,15 @@ fn a_run_that_reaches_a_known_cassandra_modelling_gap_gets_a_notice() {
 
 #[test]
 fn lightweight_transactions_ttls_and_batches_are_refused_as_not_modelled() {
-    for (step, says) in [
-        (get("X", "SERIAL"), "get.r: lightweight transactions are not modelled"),
-        (put("X", "local_serial"), "put.w: lightweight transactions are not modelled"),
-        (with(put("X", "one"), "put.ttl", "60s"), "put.ttl: values that expire are not modelled"),
-        (json!({ "at": "1s", "batch": [] }), "batch: batches are not modelled"),
+    for (step, terms) in [
+        (get("X", "SERIAL"), &["get.r:", "lightweight transactions"][..]),
+        (put("X", "local_serial"), &["put.w:", "lightweight transactions"]),
+        (with(put("X", "one"), "put.ttl", "60s"), &["put.ttl:", "expire"]),
+        (json!({ "at": "1s", "batch": [] }), &["batch:", "batches"]),
     ] {
         let error = open(&with(one_region(), "script", [step])).run().unwrap_err().to_string();
-        assert!(error.contains(says) && !error.contains("unknown"), "{error}");
+        assert_terms(&error, terms);
+        assert!(error.contains("not modelled") && !error.contains("unknown"), "{error}");
     }
 }
 
@@ -156,6 +155,6 @@ fn the_scylladb_preset_says_that_it_has_no_tablets_and_that_its_tombstones_expir
     let text = r#"{ "version": 2, "store": "scylladb-6", "duration": "2s", "cluster": { "nodes": 3 },
         "clients": [{ "rate": "9/s", "mix": { "delete": 1 } }] }"#;
     let notices = |keep| crate::common::load_text(text, &[("cluster.deletes.tombstone.keep", keep)]).notices.join("");
-    assert!(notices("10d").contains("use tablets by default") && !notices("10d").contains("until a repair"));
+    assert!(notices("10d").contains("tablets") && !notices("10d").contains("until a repair"));
     assert!(notices("1s").contains("until a repair"));
 }

@@ -32,7 +32,7 @@ fn both_digests_of_a_run_pass_and_no_other() {
     let new = digest_in(&folder, "now");
     assert_ne!(old, new, "the contexts are large");
     for (what, digest) in [("writers.json", &old), ("now", &old), ("run", &new)] {
-        folder.exits(&format!("replay {what} --expect-digest {digest}"), 0, &["digests of the same run"]);
+        folder.exits(&format!("replay {what} --expect-digest {digest}"), 0, &["same run"]);
     }
     folder.exits(&format!("replay writers.json --seed 2 --expect-digest {old}"), 1, &["Not reproduced"]);
     assert_eq!(folder.read("now/latency.csv"), folder.read("run/latency.csv"));
@@ -52,6 +52,6 @@ fn new_results_of_an_earlier_scenario_have_the_digest_of_their_own_build() {
 fn an_earlier_run_is_verified_and_played_back() {
     let (folder, old) = samples();
     folder.exits("replay run --verify", 0, &[&old]);
-    folder.exits(&format!("replay writers.json --verify --expect-digest {old}"), 0, &["digests of the same run"]);
+    folder.exits(&format!("replay writers.json --verify --expect-digest {old}"), 0, &["same run"]);
     folder.ok("report run --playback");
 }

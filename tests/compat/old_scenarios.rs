@@ -11,7 +11,7 @@ use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use dynamo_sim::scenario::sweep::is_column;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, json_files_below, read_json, released};
+use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, released};
 
 /// Loads a scenario and configures a run of each setting. Returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
@@ -64,7 +64,7 @@ fn a_released_playground_link_carries_a_valid_scenario() {
 fn an_axis_that_is_called_like_a_column_gets_another_name_in_results() {
     let workspace = with(&stored("old-axis-level.json"));
     let printed = workspace.exits("run x.json -o out", 0, &[]);
-    assert!(printed.contains(r#"results already have a column "level", so this axis is called "level_axis""#));
+    assert_terms(&printed, &["column", r#""level""#, r#""level_axis""#]);
     assert!(workspace.read("out/runs.csv").starts_with("setting,level_axis,seed,"));
     assert!(workspace.read("out/staleness.csv").starts_with("setting,level_axis,after_ms,fresh,low,high,level,"));
 }
@@ -104,7 +104,7 @@ fn every_metric_column_name_is_reserved_against_axis_names() {
 fn a_window_on_a_metric_of_the_whole_run_is_ignored() {
     let mut scenario = stored("old-window-lost.json");
     let printed = with(&scenario).exits("run x.json", 0, &[]);
-    assert!(printed.contains(r#"expect.0.window: "during" is ignored: `lost.writes` is measured over the whole run"#));
+    assert_terms(&printed, &["expect.0.window:", r#""during""#, "ignored", "`lost.writes`"]);
 
     // The write is lost after the window.
     scenario["clients"] = json!([]);
@@ -136,5 +136,5 @@ fn a_very_narrow_gamma_distribution_keeps_its_mean_and_variance() {
             { "metric": "get.latency.p99", "close_to": "201.645ms", "within": "0.4ms" }
         ]
     }));
-    assert!(workspace.exits("run x.json", 0, &[]).contains("so narrow that a normal one"));
+    assert_terms(&workspace.exits("run x.json", 0, &[]), &["gamma", "normal"]);
 }

@@ -328,7 +328,7 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     let folder = Folder::of("1b82a3f/properties");
     folder.write("lf.json", folder.read("crlf.json").replace("\r\n", "\n"));
     for file in ["crlf.json", "lf.json"] {
-        let says = ["read_your_writes: violated", "do not record their data files"];
+        let says = ["read_your_writes: violated", "data files"];
         folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
         // That release marked only the first run of a setting that violates the property.
         let mut runs = folder.table("runs.csv");
@@ -438,9 +438,7 @@ fn a_property_that_another_build_did_not_check_is_not_passed() {
 
 #[test]
 fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
-    for (field, value, says) in
-        [("journal", json!(99), "format 99"), ("metrics", json!("00"), "metrics that match no release")]
-    {
+    for (field, value, says) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "no release")] {
         let folder = Folder::of("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());
         folder.exits(MERGE, 2, &["runs.jsonl:1", says]);

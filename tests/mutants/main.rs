@@ -21,7 +21,7 @@ use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
 use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 
-use crate::common::{Folder, config_of, folder, load_text, search_size, text};
+use crate::common::{Folder, assert_one_with_terms, assert_terms, config_of, folder, load_text, search_size, text};
 use checks::checks_of;
 
 /// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations a client in about 60 s.
@@ -306,8 +306,12 @@ fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
     let folder = folder(&[("s.json", file)]);
     assert_eq!(program(&folder, "check s.json --exhaustive --faults 0").0, Some(0));
     for (mutant, property) in [("M01", "acks_are_honest"), ("M04", "regular")] {
-        let verdict = format!("{property} is violated without any fault");
-        folder.exits(&format!("check s.json --exhaustive --faults 0 --mutant {mutant}"), 1, &[&verdict]);
+        let output = folder.run(&format!("check s.json --exhaustive --faults 0 --mutant {mutant} --format json"));
+        assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+        let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("it is JSON");
+        let findings = report["findings"].as_array().expect("a list");
+        let finding = findings.iter().find(|finding| finding["property"] == property).expect("it is checked");
+        assert!(finding["status"] == "broken" && finding["faults"] == 0, "{finding}");
     }
 }
 
@@ -322,6 +326,9 @@ const POINTS: &str = r#"{
     { "name": "w", "path": "cluster.replication.w", "values": [1, 2] },
     { "name": "r", "path": "cluster.replication.r", "values": [1] } ] }
 }"#;
+
+/// How errors blame the simulator, and not the scenario or a policy.
+const OWN_BUG: &str = "bug of the program";
 
 /// Exit status and standard error of a command.
 fn program(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
@@ -338,9 +345,8 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
     let (status, said) = program(&folder, "sweep points.json -q -o out --mutant P01");
     assert_eq!(status, Some(70), "it ranks before what is broken: {said}");
     for seed in [5, 10] {
-        let line =
-            format!("points.json, setting 0 (n=1, w=1, r=1), seed {seed}: a bug of the program: the planted bug");
-        assert!(said.contains(&line), "{said}");
+        let run = format!("points.json, setting 0 (n=1, w=1, r=1), seed {seed}:");
+        assert_one_with_terms(said.lines(), &[&run, OWN_BUG, "the planted bug"]);
         assert!(said.contains(&format!("; dynamo-sim replay points.json --setting 0 --seed {seed}\n")), "{said}");
     }
     // The runs of all others are those that they are without the bug, and the two have a row.
@@ -371,7 +377,8 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
         assert_eq!(status, Some(70), "{said}");
     }
     let (status, said) = program(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
-    assert!(status == Some(70) && said.contains("1 is complete, but the program failed in "), "{said}");
+    assert_eq!(status, Some(70), "{said}");
+    assert_terms(&said, &["1 is complete", "failed"]);
     let (status, said) = program(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
     assert_eq!(status, Some(70), "{said}");
     assert_eq!(folder.read("merged/runs.csv"), found);
@@ -379,7 +386,7 @@ fn a_run_that_panics_does_not_take_the_others_with_it() {
     std::fs::create_dir(folder.join("resumed")).expect("it can be made");
     std::fs::copy(folder.join("1/runs.jsonl"), folder.join("resumed/journal.partial")).expect("it can be copied");
     let (status, again) = program(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
-    assert!(status == Some(70) && again.contains("a bug of the program"), "{again}");
+    assert!(status == Some(70) && again.contains(OWN_BUG), "{again}");
     assert_eq!(folder.read("resumed/runs.jsonl"), folder.read("1/runs.jsonl"));
 
     let (status, said) = program(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");

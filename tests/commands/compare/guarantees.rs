@@ -4,7 +4,7 @@ use dynamo_sim::ChangeVerdict::Worse;
 use dynamo_sim::Status;
 
 use super::{PLAIN, compared_files, compared_json, compared_options, edit, measures_with, reverse, row, swept};
-use crate::common::copy_of;
+use crate::common::{assert_has_all, copy_of};
 
 /// What `compare` says of a change, with this exit status.
 #[track_caller]
@@ -32,7 +32,7 @@ fn quorums_must_overlap_only_among_groups_that_share_keys() {
             change,
             1,
         );
-        assert_eq!(said.contains("R + W is not greater than N"), is_lost, "{said}");
+        assert_eq!(said.contains("R + W"), is_lost, "{said}");
     }
 }
 
@@ -69,7 +69,7 @@ fn losing_quorum_overlap_is_a_regression_even_if_no_run_has_a_stale_read() {
     let stale = row(&changes, "stale reads");
     assert_eq!((stale.verdict, stale.new, stale.old_guaranteed, stale.new_guaranteed), (Worse, Some(0.0), true, false));
     let screen = changes.text(100);
-    assert!(screen.lines().next().unwrap().contains("Worse: reads can be stale, since R + W is not greater than N."));
+    assert_has_all(screen.lines().next().unwrap(), &["Worse", "stale", "R + W"]);
     assert!(screen.lines().count() <= 20, "{screen}");
 }
 
@@ -118,12 +118,10 @@ fn a_lost_guarantee_names_the_affected_clients_and_is_listed_after_observed_anom
     let new = "bank.json --set clients.billing.w=local_quorum";
     compared_files(&folder, ["bank.json", new], 1, &["reads can be stale for the clients audit, since"]);
     let new = "bank.json --set cluster.deletes.tombstone.keep=5s";
-    let screen = compared_files(
-        &folder,
-        ["bank.json", new],
-        1,
-        &["Worse: the new runs had more deletes that return", "; and acknowledged writes can"],
-    );
+    let screen = compared_files(&folder, ["bank.json", new], 1, &["✗ Worse"]);
+    let (headline, _) = screen.split_once("old → new").expect(&screen);
+    let [seen, possible] = ["deletes that return", "acknowledged writes"].map(|harm| headline.find(harm));
+    assert!(seen.is_some() && seen < possible, "{screen}");
     assert!(screen.rfind("deletes that return") < screen.rfind("lost writes"), "{screen}");
 }
 

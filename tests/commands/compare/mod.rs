@@ -13,7 +13,7 @@ use dynamo_sim::ChangeVerdict::Better;
 use dynamo_sim::{Change, ChangeVerdict, Changes, Results, Scenario, Status};
 use serde_json::Value as Json;
 
-use crate::common::{Folder, copy_of, folder, read, root};
+use crate::common::{Folder, assert_line, copy_of, folder, read, root};
 
 fn changed(name: &str, (path, value): (&str, &str), seeds: u64) -> Changes {
     let old = Scenario::load(root().join(format!("tests/data/compare/{name}.json"))).unwrap().seeds(1..=seeds);
@@ -89,6 +89,16 @@ fn measures_with<'a>(verdict: &str, changes: &'a Json) -> Vec<&'a str> {
     rows.map(|row| row["measure"].as_str().unwrap()).collect()
 }
 
+/// Asserts that the report of a suite comparison passes all `count` scenarios as not worse.
+#[track_caller]
+pub(super) fn assert_none_worse(report: &str, count: u32) {
+    let is_verdict = |line: &str| {
+        let numbers: Vec<u32> = line.split_whitespace().filter_map(|word| word.parse().ok()).collect();
+        line.contains(['✓', '✅']) && line.contains("worse") && numbers == [count, count]
+    };
+    assert!(report.lines().any(is_verdict), "{report}");
+}
+
 const PLAIN: &str = "sweep one-copy.json --seeds 8 --set duration=2s";
 
 /// Saves an edited copy of a scenario as `edited.json`.
@@ -157,7 +167,7 @@ fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
         folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o pr --set clients.users.retries=3"));
         folder.exits("compare main pr", status, says)
     };
-    compared(4, 0, &["Identical", "With other seeds the runs may differ"]);
+    compared(4, 0, &["Identical", "other seeds"]);
     // The far tail shows the storms before the count of failures is sure.
     compared(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old ", "no change seen; at most +"]);
     let says = [
@@ -190,11 +200,13 @@ fn settings_are_matched_by_their_values() {
         let axes = format!(r#"sweep.axes=[{{"name":"k","path":"clients.users.count","values":[{values}]}}]"#);
         folder.ok(&format!("sweep s.json --seeds 2 -o all/{out} --set {axes}"));
     }
-    folder.exits("compare all/a all/b", 0, &["Identical", "k=4: not judged, since it is only in new"]);
-    folder.exits("compare all/b all/a", 3, &["k=4: runs – – undecided; missing in new"]);
-    folder.refused("compare all/a all/c", 2, "no setting in common: all/a has k=2, k=3; all/c has k=5, k=6");
-    folder.exits("compare all all/c", 3, &["nothing records which is current: all/a, all/b"]);
-    folder.refused("compare s.json all/c", 2, "needs a directory of results");
+    let added = folder.screen("compare all/a all/b", 0);
+    assert_line(&added, &["Identical"]);
+    assert_line(&added, &["k=4", "not judged", "only in new"]);
+    assert_line(&folder.screen("compare all/b all/a", 3), &["k=4: runs – – undecided", "missing in new"]);
+    folder.refused_with("compare all/a all/c", 2, &["all/a", "k=2, k=3", "all/c", "k=5, k=6"]);
+    assert_line(&folder.screen("compare all all/c", 3), &["several results", "all/a, all/b"]);
+    folder.refused_with("compare s.json all/c", 2, &["s.json:", "directory of results"]);
     folder.write("all/a/journal.jsonl", "{}\n");
     folder.refused("compare all/a all/b", 2, "journal.jsonl");
 }

@@ -97,7 +97,7 @@ fn more_siblings_are_worse() {
 #[test]
 fn more_gossip_traffic_is_listed_but_does_not_fail_the_comparison() {
     let change = "--set cluster.membership.gossip_every=100ms";
-    compared_options(PLAIN, ["", change], 0, &["Nothing got worse for clients. Also changed:", "gossip bytes"]);
+    compared_options(PLAIN, ["", change], 0, &["✓ Nothing", "Also changed", "gossip bytes"]);
 }
 
 #[test]

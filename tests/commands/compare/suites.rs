@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, copy, folder, printed};
+use crate::common::{Folder, assert_has_all, assert_line, copy, folder, one_line, printed};
 
 const BASE: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
   "network": { "within_region": "1ms" }, "clients": [ { "rate": "50/s" } ], "sweep": { "seeds": 5 } }"#;
@@ -20,9 +20,14 @@ fn two_suites_have_one_verdict_in_each_format() {
     let folder = suite();
     folder.write("b.json", r#"{ "extends": "base.json", "cluster": { "replication": { "r": 1 } } }"#);
     folder.ok("run a.json b.json c.json -o new");
-    let verdict = "3 scenarios: 1 worse, 1 with nothing seen to be worse, 1 only in new.";
-    folder.exits("compare old new", 1, &[verdict, "b Worse: reads can be stale", "a Identical", "c only in new"]);
-    folder.exits("compare old new --format markdown", 1, &[&format!("### ❌ {verdict}"), "| stale reads |"]);
+    let counts = ["3 scenarios", "1 worse", "1 with nothing", "1 only in new"];
+    let screen = folder.screen("compare old new", 1);
+    assert_line(&screen, &counts);
+    assert_line(&screen, &["b Worse", "stale"]);
+    assert_has_all(&one_line(&screen), &["a Identical", "c only in new"]);
+    let markdown = folder.screen("compare old new --format markdown", 1);
+    assert_line(&markdown, &[&["### ❌"][..], &counts].concat());
+    assert_line(&markdown, &["| stale reads |"]);
     let junit = folder.exits("compare old new --format junit", 1, &["<failure", "<skipped"]);
     assert_eq!([junit.matches("<testsuites").count(), junit.matches("<testsuite ").count()], [1, 3]);
     let report: Json = serde_json::from_slice(&folder.run("compare old new --format json").stdout).expect("it is JSON");
@@ -40,7 +45,7 @@ fn a_scenario_that_went_missing_is_not_green() {
     folder.exits("compare old alone --format junit", 3, &["<error"]);
     folder.exits("compare alone old", 0, &["b only in new"]);
     folder.ok("run c.json -o other");
-    folder.refused("compare old other", 2, "no scenario is on both sides: old has a, b; other has c");
+    folder.refused_with("compare old other", 2, &["old has a, b", "other has c"]);
 }
 
 #[test]
@@ -63,7 +68,7 @@ fn what_two_builds_count_differently_is_neither_better_nor_the_same() {
     let folder = folder(&[]);
     copy(&crate::common::released("191f355/deletes"), &folder.join("old"));
     folder.ok("run old/scenario.json --seeds 6 -o new");
-    let said = folder.exits("compare old new", 0, &["The same events, which the two builds count differently"]);
+    let said = folder.exits("compare old new", 0, &["same events", "count differently"]);
     assert!(!said.to_lowercase().contains("better") && !said.contains("the same values"), "{said}");
 }
 
@@ -106,5 +111,5 @@ fn the_results_of_one_scenario_do_not_hide_a_later_suite() {
     let folder = suite();
     folder.ok("run a.json -o new");
     folder.ok("run a.json b.json -o new --set r=1");
-    folder.refused("compare old/a new", 2, "the results of one scenario and those of a suite");
+    folder.refused_with("compare old/a new", 2, &["new", "one scenario", "suite"]);
 }

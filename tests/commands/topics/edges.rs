@@ -1,7 +1,7 @@
 //! Lines and topics where the obvious number would mislead.
 
-use super::line;
-use crate::common::{Folder, folder, printed};
+use super::{assert_sync_state, line};
+use crate::common::{Folder, assert_line, folder, printed};
 
 const CRASH: &str = r#"{ "version": 2, "duration": "6s", "cluster": { "nodes": 6 },
   "clients": [{ "rate": "150/s", "keys": 500, "mix": { "get": 1, "update": 1 } }],
@@ -15,7 +15,10 @@ fn crash() -> Folder {
 fn copies_that_wait_for_a_flush_are_not_missing() {
     let run = "run x.json --set cluster.storage.flush=1h --set settle=30s";
     let pause = r#"--set script=[{"at":"1s","for":"2s","pause":"n2"}]"#;
-    crash().exits(&format!("{run} {pause} --details"), 0, &["writes were in sync", "not all copies on disk"]);
+    let place = crash();
+    let screen = place.ok(&format!("{run} {pause} --details -o out"));
+    assert_sync_state(&place.json("out/summary.json"), &screen, "caught_up");
+    assert_line(&screen, &["fault", "not all", "on disk"]);
 }
 
 #[test]
@@ -28,8 +31,11 @@ fn a_fault_without_effect_has_no_recovery() {
 #[test]
 fn requests_restore_copies_too() {
     let run = "run x.json --set cluster.hints=off --set cluster.anti_entropy=off";
-    crash().exits(run, 0, &["background repair will not restore"]);
-    crash().exits(&format!("{run} --set duration=100s"), 0, &["Acknowledged writes were in sync"]);
+    for (options, state) in [("", "stalled"), ("--set duration=100s", "caught_up")] {
+        let place = crash();
+        let screen = place.ok(&format!("{run} {options} -o out"));
+        assert_sync_state(&place.json("out/summary.json"), &screen, state);
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A run has a line for each mechanism that had work.
 
-use super::{TOPICS, inputs, line, number_before};
+use super::{TOPICS, assert_sync_state, inputs, line, number_before};
 use crate::common::{copy_of, released};
 
 const SMALL_TOUR: &str = "run tour.json --set clients.0.rate=100/s --set clients.0.keys=200";
@@ -16,7 +16,7 @@ fn the_screen_and_the_reports_of_a_partition_have_all_six_mechanisms() {
     }
     // Three nodes suspect five, and five suspect three.
     assert!(line(&screen, "gossip").contains("30 suspicions due to a partition"), "{screen}");
-    assert!(screen.contains("Acknowledged writes were in sync"), "{screen}");
+    assert_sync_state(&place.json("out/summary.json"), &screen, "caught_up");
 }
 
 #[test]

@@ -11,7 +11,7 @@ mod sweeps;
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, copy_of, one_line};
+use crate::common::{Folder, assert_line, copy_of, has_line, one_line};
 
 pub(super) const TOPICS: [&str; 6] = ["ring", "quorum", "clocks", "hints", "merkle", "gossip"];
 
@@ -34,6 +34,22 @@ fn number_before(text: &str, words: &str) -> f64 {
     let (before, _) = text.split_once(words).unwrap_or_else(|| panic!("no {words:?} in {text:?}"));
     let number = before.trim_end().rsplit([' ', '(']).next().unwrap();
     number.replace(',', "").parse().unwrap_or_else(|_| panic!("no number before {words:?} in {text:?}"))
+}
+
+/// Asserts the state of the replicas at the end of a run, both in its summary and on its screen.
+#[track_caller]
+pub(super) fn assert_sync_state(summary: &Json, screen: &str, state: &str) {
+    const BEHIND: &str = "not in sync";
+    assert_eq!(summary["replicas"]["state"], state, "{screen}");
+    match state {
+        "caught_up" => {
+            assert_eq!(summary["replicas"]["keys_behind"], 0, "{screen}");
+            assert!(has_line(screen, &["Acknowledged writes", "in sync"]) && !has_line(screen, &[BEHIND]), "{screen}");
+        }
+        "catching_up" => assert_line(screen, &[BEHIND, "run ended"]),
+        "stalled" => assert_line(screen, &[BEHIND, "background repair"]),
+        _ => panic!("unknown state {state}"),
+    }
 }
 
 /// The data of the HTML report that `report ARGUMENTS` writes.

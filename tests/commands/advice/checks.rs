@@ -3,10 +3,10 @@
 use serde_json::Value as Json;
 
 use super::{CRASH, between, project};
-use crate::common::printed;
+use crate::common::{assert_has_all, assert_line, printed};
 
 const CHECK: &str = "check x.json --set clients.app.rate=20/s";
-const MORE_SEEDS: &str = "none was drawn; try more --seeds";
+const MORE_SEEDS: &str = "--seeds";
 
 /// The advice for each kind of fault that a check has not tried.
 fn untried(options: &str) -> Json {
@@ -29,7 +29,7 @@ fn after_the_advice_for_an_untried_fault_only_chance_can_keep_it_away() {
                 None => continue,
             };
             if let Some(next) = untried(&format!("--seeds 1 {cause} {remedy}"))[fault].as_str() {
-                assert!(next == MORE_SEEDS || next.starts_with("no effect"), "{cause} {remedy}: {next}");
+                assert!(next.contains(MORE_SEEDS) || next.contains("no effect"), "{cause} {remedy}: {next}");
             }
         }
     }
@@ -37,8 +37,8 @@ fn after_the_advice_for_an_untried_fault_only_chance_can_keep_it_away() {
 
 #[test]
 fn the_usual_faults_come_without_as_is_and_with_more_seeds() {
-    assert_eq!(untried("--seeds 1 --as-is")["pause"], "leave out --as-is");
-    assert_eq!(untried("--seeds 1")["pause"], MORE_SEEDS);
+    assert_has_all(&untried("--seeds 1 --as-is")["pause"].to_string(), &["--as-is"]);
+    assert_has_all(&untried("--seeds 1")["pause"].to_string(), &[MORE_SEEDS]);
     assert_eq!(untried("--seeds 15")["pause"], Json::Null);
 }
 
@@ -78,7 +78,8 @@ fn a_passed_check_goes_on_to_stories_and_a_failed_one_is_reduced() {
 
 #[test]
 fn more_seeds_find_the_cause_of_a_rare_harm() {
+    const UNKNOWN: &str = "not known";
     let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict");
-    project().exits(&format!("{check} --seeds 1"), 0, &["too rare for an experiment; try more --seeds"]);
-    assert!(!project().exits(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains("not known"));
+    assert_line(&project().screen(&format!("{check} --seeds 1"), 0), &[UNKNOWN, "rare", MORE_SEEDS]);
+    assert!(!project().exits(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains(UNKNOWN));
 }

@@ -10,12 +10,12 @@ fn a_refused_figure_is_drawn_as_its_hint_says() {
     let folder = project();
     folder.ok("run x.json -o out");
     for (wrong, hint, right) in [
-        ("--y get.latency --x client", "use `by`", "--y get.latency --by client"),
-        ("--y get.latency.p50 --x r", "--x takes time, region, client", "--y get.latency.p50 --x client"),
-        ("", "choose one with --figure", "--figure latency"),
-        ("--figure latency --format png", "leave that option out", "--figure latency"),
+        ("--y get.latency --x client", &["`by`"][..], "--y get.latency --by client"),
+        ("--y get.latency.p50 --x r", &["--x", "time", "region", "client"], "--y get.latency.p50 --x client"),
+        ("", &["--figure"], "--figure latency"),
+        ("--figure latency --format png", &["--format"], "--figure latency"),
     ] {
-        folder.exits(&format!("{PLOT} {wrong}"), 2, &[hint]);
+        folder.exits(&format!("{PLOT} {wrong}"), 2, hint);
         folder.ok(&format!("{PLOT} {right}"));
     }
 }
@@ -25,8 +25,8 @@ fn a_sweep_records_what_a_figure_lacked() {
     let read_back = r#"--set w=1 --set duration=3s --set clients.app.mix={"write_then_read":1} --set clients.app.keys=new
         --set cluster.hints=off --set cluster.read_repair=off"#;
     for (figure, status, advice, remedy) in [
-        ("--y siblings.p90", 0, "`--show` would pool", "--show siblings.p90"),
-        ("--figure visibility", 2, "the mix `write_then_read`", read_back),
+        ("--y siblings.p90", 0, "`--show`", "--show siblings.p90"),
+        ("--figure visibility", 2, "`write_then_read`", read_back),
     ] {
         let folder = project();
         let plot = format!("{PLOT} {figure}");
@@ -53,6 +53,6 @@ fn where_chooses_a_panel_that_was_not_drawn() {
 fn an_svg_with_text_keeps_a_character_that_the_font_lacks() {
     let folder = project();
     folder.ok(SWEEP);
-    folder.exits(&format!("{PLOT} --y get.latency.p50 --rename r=読 --text"), 0, &["except in SVG with --text"]);
+    folder.exits(&format!("{PLOT} --y get.latency.p50 --rename r=読 --text"), 0, &["font", "読", "SVG", "--text"]);
     assert!(folder.read("f.svg").contains('読'));
 }

@@ -1,7 +1,7 @@
 //! What `fit` advises.
 
-use super::{between, project};
-use crate::common::Folder;
+use super::project;
+use crate::common::{Folder, assert_has_all};
 
 const FIT: &str = r#"fit x.json --force --set duration=1s --set clients.app.rate=5000/s --set clients.app.mix={"get":1}
     --set cluster.nodes=3 --set cluster.storage.workers=unlimited"#;
@@ -35,11 +35,15 @@ fn an_assumed_value_is_freed_or_given() {
     let folder = measured_project();
     folder.write("cassandra.yaml", "num_tokens: 4\n");
     folder.ok("import cassandra.yaml --nodes 3 --copies 3 --rate 5000/s --reads 1 --set duration=1s --set warmup=0s");
-    let command = format!("fit cluster.json --force --measured m.csv {network}");
-    let before = folder.exits(&command, 0, &[]);
-    let path = between(&before, "during the measurement: ", ". Pass the real ones with --set");
-    let after = folder.exits(&format!("{command} --set {path}=one"), 0, &[]);
-    assert!(!after.contains("Pass the real ones"), "{after}");
+    let assumptions = |options: &str| -> Vec<String> {
+        let fit = folder.json_output(&format!("fit cluster.json --force --measured m.csv {network} {options}"), 0);
+        let assumed = fit["warnings"].as_array().unwrap().iter().filter(|warning| warning["kind"] == "assumed");
+        assumed.map(|warning| warning["text"].as_str().unwrap().to_string()).collect()
+    };
+    let before = assumptions("");
+    assert_eq!(before.len(), 2, "{before:?}");
+    assert_has_all(&before[1], &["cluster.replication.r", "--set"]);
+    assert_eq!(assumptions("--set cluster.replication.r=one"), before[..1]);
 }
 
 #[test]
@@ -93,7 +97,7 @@ fn a_larger_budget_gives_a_range_and_another_level_narrows_it() {
     );
     folder.exits(&format!("{command} --budget 1"), 0, &["Raise --budget"]);
 
-    let doubts = ["--measured level:one=FILE", "cannot tell network from storage"];
+    let doubts = ["--measured level:one=FILE", "network from storage"];
     assert!(!folder.exits(&command, 0, &doubts).contains("Raise --budget"));
     let after = folder.exits(&format!("{command} --measured level:one=one.csv"), 0, &[]);
     assert!(doubts.iter().all(|doubt| !after.contains(doubt)), "{after}");

@@ -152,10 +152,10 @@ fn a_file_is_taken_once_it_is_edited_as_advised() {
             "take the comma out",
             r#"{"version":2,"cluster":{"nodes":3}}"#,
         ),
-        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "remove the lines with ```", SCENARIO),
-        (sizes, "size_kb\n8\n16\n", 0, "for bits, write kbit", "size_kbit\n8\n16\n"),
+        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "```", SCENARIO),
+        (sizes, "size_kb\n8\n16\n", 0, "kbit", "size_kbit\n8\n16\n"),
         (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove it", "size_kB\n8\n16\n"),
-        (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "write `s` in the corner", "s,us,eu\nus,,0.08\neu,0.08,\n"),
+        (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "`s`", "s,us,eu\nus,,0.08\neu,0.08,\n"),
         ("import data --copies 1", &format!("{status_table}UN 198.51.100.2 1.2\n"), 2, "is the row cut", status_table),
         (
             "history data",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::between;
-use crate::common::{Folder, copy_of};
+use crate::common::{Folder, assert_line, copy_of, one_line};
 
 const SHORT: &str = "--set duration=1s --set warmup=0s";
 
@@ -55,8 +55,10 @@ fn what_is_named_beside_an_assumption_replaces_it() {
 #[test]
 fn the_closing_run_takes_steps_for_nodes_that_are_down_or_joining() {
     let folder = cluster_files();
-    let advice = ["n3: up here; a `crash` step", "n6: no member here; a `join` step"];
-    let said = folder.exits(&format!("import status.txt --rate 50/s {SHORT}"), 0, &advice);
+    let screen = folder.screen(&format!("import status.txt --rate 50/s {SHORT}"), 0);
+    assert_line(&screen, &["n3:", "`crash`"]);
+    assert_line(&screen, &["n6:", "`join`"]);
+    let said = one_line(&screen);
     let run = between(&said, "run it: dynamo-sim ", "\n");
     folder.ok(run);
     for step in [r#""crash":"n3""#, r#""join":"n6""#] {

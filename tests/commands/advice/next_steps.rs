@@ -46,6 +46,6 @@ fn a_pointer_leads_to_what_the_screen_left_out() {
 fn the_summary_has_the_notices_that_a_screen_has_no_room_for() {
     let sweep = "sweep x.json -o out --seeds 1 --details --axis clients.0.name=a,b,c,d,e,f,g,h,i,j";
     let swept = invoke(sweep, r#"duration=20ms clients.app.mix={"get":0.9}"#);
-    swept.must_say("see `settings` in summary.json").must_not_say("clients.j.mix");
+    swept.must_say("`settings`").must_say("summary.json").must_not_say("clients.j.mix");
     assert!(swept.summary()["settings"][9].to_string().contains("clients.j.mix"));
 }

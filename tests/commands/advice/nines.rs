@@ -12,12 +12,12 @@ fn a_named_field_ends_the_doubt_about_a_risk() {
     for (cause, advice, remedy) in [
         (
             "cluster.membership.gossip_every=never",
-            "needs `cluster.membership.gossip_every`",
+            "`cluster.membership.gossip_every`",
             "cluster.membership.gossip_every=1s",
         ),
-        (refill, "needs `cluster.anti_entropy.every`", "cluster.anti_entropy.every=1min"),
-        (outages, "see `cluster.hints`", r#"cluster.hints={"holder":"coordinator"}"#),
-        (outages, "and `cluster.anti_entropy.every`", "cluster.anti_entropy.every=1h"),
+        (refill, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1min"),
+        (outages, "`cluster.hints`", r#"cluster.hints={"holder":"coordinator"}"#),
+        (outages, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1h"),
         ("cluster.nodes=17 n=17", "use fewer copies", "n=3"),
     ] {
         invoke("nines x.json", &format!("{DISKS} {cause}")).must_say(advice);

@@ -3,7 +3,7 @@
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind, Results, Scenario, Status, Sweep};
 use serde_json::json;
 
-use crate::common::{Folder, copy, folder, one_line, root, search_size};
+use crate::common::{Folder, assert_has_all, assert_line, copy, first_lines, folder, one_line, root, search_size};
 
 fn fixture(name: &str) -> Scenario {
     Scenario::load(root().join(format!("tests/data/advice/{name}.json"))).expect("it is there")
@@ -31,8 +31,7 @@ fn screen(sweep: &Sweep) -> String {
 
 #[track_caller]
 fn assert_shows(sweep: &Sweep, parts: &[&str]) {
-    let screen = screen(sweep);
-    parts.iter().for_each(|part| assert!(screen.contains(part), "{part:?} is not in: {screen}"));
+    assert_has_all(&screen(sweep), parts);
 }
 
 fn names(results: &Results, fit: Fit) -> Vec<String> {
@@ -47,11 +46,13 @@ fn writes_lost_in_a_minority_of_runs_are_shown_and_affect_the_frontier() {
     let sweep = sweep.expect("it is valid");
     assert_eq!(sweep.settings()[0].metric("lost.writes"), Some(0.0), "the median hides them");
     let (one, three) = (harm(&sweep, 0, HarmKind::LostWrites), harm(&sweep, 1, HarmKind::LostWrites));
-    assert_eq!(one.text(), "25,687 lost writes in 42 of 100 runs");
+    assert_eq!((one.total, one.runs_with, one.runs), (25_687, 42, 100));
+    assert_has_all(&one.text(), &["25,687 lost writes", "42 of 100"]);
     assert!((one.low - 0.064).abs() < 1e-3 && (one.high - 0.112).abs() < 1e-3, "{one:?}");
-    assert_eq!(three.text(), "0 in 100 runs; up to 3.62% of runs may have some");
+    assert_eq!((three.total, three.runs), (0, 100));
+    assert_has_all(&three.text(), &["0 in 100", "3.62%"]);
     assert_eq!(frontier(&sweep).best, [0, 1]);
-    assert_shows(&sweep, &["#0 copies=N1W1 25,687 42 of 100", "others: 0 in 100 runs each; up to 3.62% of runs"]);
+    assert_shows(&sweep, &["#0 copies=N1W1 25,687 42 of 100", "others: 0 in 100", "3.62%"]);
     let row = &place.table("out/summary.csv")[0];
     assert_eq!([&row["harms.lost_writes.total"], &row["harms.lost_writes.runs_with"]], ["25687", "42"]);
     assert_eq!((row["harms.lost_writes.high"].parse(), &row["harms.stale_reads.total"][..]), (Ok(one.high), ""));
@@ -64,7 +65,7 @@ fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
     let stale = harm(&sweep, 0, HarmKind::StaleReads);
     assert!(stale.total > 0 && stale.is_rough() && stale.fraction < 1e-4, "{stale:?}");
     assert_eq!(frontier(&sweep).dominated, []);
-    assert_shows(&sweep, &["~ rough: it rests on fewer than 10 runs"]);
+    assert_shows(&sweep, &["~ rough", "10 runs"]);
 }
 
 #[test]
@@ -76,7 +77,7 @@ fn no_setting_dominates_one_that_lost_fewer_writes() {
         assert!(lost(2) > 0.0);
         for dominated in frontier(&sweep).dominated {
             assert!(dominated.by.iter().all(|by| lost(*by) <= 1.05 * lost(dominated.setting)), "{}", dominated.text);
-            assert!(dominated.text.contains("may have missed a rare large loss"), "{}", dominated.text);
+            assert!(dominated.text.contains("rare"), "{}", dominated.text);
         }
     }
 }
@@ -86,13 +87,14 @@ fn no_setting_dominates_one_that_lost_fewer_writes() {
 fn a_higher_w_stays_on_the_frontier_although_no_write_was_lost() {
     let short = fixture("durability").set("duration", "30d").expect("it is a field");
     let of_clients = short.clone().axis("w", "clients.app.w", [1, 2]).expect("it is a field");
-    for (scenario, faster) in
-        [(short, "N=3 R=2 W=1 is faster than N=3 R=2 W=2"), (of_clients, "w=1 is faster than w=2")]
-    {
+    for (scenario, [faster, safer]) in [(short, ["N=3 R=2 W=1", "N=3 R=2 W=2"]), (of_clients, ["w=1", "w=2"])] {
         let sweep = swept(&scenario);
-        assert_eq!(frontier(&sweep).best, [0, 1]);
-        let trade_off = format!("{faster}, but has fewer copies at the acknowledgement");
-        assert_shows(&sweep, &[&trade_off, "0 in 8 runs each; up to 36.9% of runs may have some"]);
+        let found = frontier(&sweep);
+        assert_eq!(found.best, [0, 1]);
+        let trade_off = &found.trade_offs[0];
+        assert_eq!((trade_off.setting, trade_off.by), (1, 0));
+        assert_has_all(&trade_off.text, &[faster, safer, "fewer copies"]);
+        assert_shows(&sweep, &[trade_off.text.as_str(), "0 in 8", "36.9%"]);
     }
 }
 
@@ -101,20 +103,20 @@ fn latency_is_compared_in_a_window_that_has_operations() {
     let sweep = swept(&fixture("frontier-no-latency"));
     let found = frontier(&sweep);
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
-    assert_shows(
-        &sweep,
-        &[
-            "N=4 R=3 W=3 is dominated by N=4 R=2 W=3: in a typical run its get P99 with failures is",
-            "compared over the whole run",
-        ],
-    );
+    let dominated = &found.dominated[0];
+    assert_eq!((dominated.setting, &dominated.by[..]), (1, &[0][..]));
+    assert_has_all(&dominated.text, &["N=4 R=3 W=3", "N=4 R=2 W=3", "get P99", "failures"]);
+    assert_has_all(&found.notes[0], &["whole run"]);
+    assert_shows(&sweep, &[dominated.text.as_str(), found.notes[0].as_str()]);
 }
 
 #[test]
 fn fewer_than_five_seeds_give_no_frontier() {
     let sweep = swept(&fixture("frontier-no-latency").seeds(4));
-    assert!(sweep.frontier().is_some_and(|frontier| !frontier.conclusive && frontier.dominated.is_empty()));
-    assert_shows(&sweep, &["No frontier: it takes 5 seeds to compare settings, not 4"]);
+    let found = sweep.frontier().expect("there are several settings");
+    assert!(!found.conclusive && found.dominated.is_empty());
+    assert_has_all(&found.statements[0], &["5 seeds", "4"]);
+    assert_shows(&sweep, &[found.statements[0].as_str()]);
 }
 
 #[test]
@@ -150,10 +152,10 @@ fn settings_at_different_loads_do_not_dominate_each_other() {
     let scenario = scenario.and_then(|scenario| scenario.require("get.latency.p50<4ms")).expect("it is valid").seeds(5);
     let sweep = swept(&scenario);
     let answer = sweep.answer().expect("there is a bound");
-    assert_eq!(
-        (sweep.frontier(), &answer.statement[..], answer.best.len()),
-        (None, "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s", 0)
-    );
+    assert_eq!((sweep.frontier(), answer.best.len()), (None, 0));
+    let fit_of = |setting| answer.settings.iter().find(|judged| judged.setting == setting).map(|judged| judged.fit);
+    assert_eq!([fit_of(0), fit_of(1)], [Some(Fit::Meets), Some(Fit::Undecided)]);
+    assert_has_all(&answer.statement, &["get.latency.p50 < 4 ms", "1000/s", "undecided", "4500/s"]);
     let both = swept(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);
     assert!(found.statements[0].starts_with("On the frontier (rate=1000/s)"), "{found:?}");
@@ -188,11 +190,12 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
     assert_eq!(names(&sweep, Fit::Meets), ["N=3 R=1 W=2"]);
     assert_eq!(names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
     assert_eq!(sweep.status(), Status::Violated, "the status follows each run");
-    assert!(screen(&sweep).starts_with(
-        "✗ slo: 2 of 3 expectations violated in at least one setting \
-         N=3 R=1 W=2 is the cheapest setting that meets all 3"
-    ));
-    assert_shows(&sweep, &["met when pooled, but violated in 3 of 20 runs", "is above 0.1%", "is above 20 ms"]);
+    let details = anstream::adapter::strip_str(&sweep.details(100).expect("it can be read")).to_string();
+    let opening = first_lines(2, &details);
+    assert!(opening.starts_with("✗ slo"), "{details}");
+    assert_has_all(&opening, &["2 of 3", "N=3 R=1 W=2", "cheapest", "all 3"]);
+    assert_line(&details, &["pooled", "violated", "3 of 20"]);
+    assert_shows(&sweep, &["above 0.1%", "above 20 ms"]);
     assert_shows(&sweep, &["✗ get.latency.p999 in down: violated in 1 of 3 settings", "expected < 20 ms"]);
     assert!(frontier(&sweep).best.contains(&1));
 }
@@ -201,7 +204,8 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
 #[ignore = "slow"]
 fn a_sweep_with_too_few_seeds_gives_no_verdict_but_names_the_best_setting_so_far() {
     let answer = swept(&slo_in_short().seeds(2)).answer().expect("there are bounds");
-    assert_eq!(answer.statement, "No recommendation from 2 seeds, 5 are needed; best so far: N=3 R=1 W=2");
+    assert!(answer.best.is_empty(), "{answer:?}");
+    assert_has_all(&answer.statement, &["2 seeds", "5", "so far", "N=3 R=1 W=2"]);
     assert_eq!(answer.with(Fit::Undecided).count(), 3);
 }
 

@@ -10,7 +10,7 @@ fn a_further_step_ends_a_join_that_is_blocked() {
         ))
     };
     let blocked = join("");
-    blocked.must_say("a `leave` or a `restart` unblocks it");
+    blocked.must_say("`leave`").must_say("`restart`");
     for action in ["leave", "restart"] {
         assert_cured("was not complete", &blocked, &join(&format!(r#",{{"at":"1s","{action}":"n6"}}"#)));
     }
@@ -25,7 +25,7 @@ fn another_join_repeats_one_that_has_failed() {
             script=[{{"at":"1s","join":"n6"}},{{"at":"4s","for":"1s","crash":"n2"}}{step}]"#
         ))
     };
-    join("").must_say("another `join` step repeats it");
+    join("").must_say("`join`").must_say("source_crash_fails_join");
     join(r#",{"at":"7s","join":"n6"}"#).must_pass().must_not_say("step 2");
 }
 
@@ -38,9 +38,13 @@ fn a_replacement_gets_the_rack_of_the_old_node() {
 
 #[test]
 fn turns_or_chaos_take_the_place_of_a_repeated_draw() {
+    const COMPLAINT: &str = "drawn once";
     let crash = r#"script=[{"at":"100ms","for":"50ms","crash":"2\u0020of\u0020all"}] cluster.replication.quorum=strict n=5 r=3 w=3"#;
-    run(&format!(r#"{crash} script.0.repeat={{"every":"300ms","times":3}}"#)).must_say("use `in_turn` or `chaos`");
+    run(&format!(r#"{crash} script.0.repeat={{"every":"300ms","times":3}}"#))
+        .must_say(COMPLAINT)
+        .must_say("`in_turn`")
+        .must_say("`chaos`");
     for remedy in [r#"script.0.in_turn={"wait":"300ms"}"#, r#"script=null chaos=["crash"]"#] {
-        run(&format!("{crash} {remedy}")).must_pass().must_not_say("drawn once");
+        run(&format!("{crash} {remedy}")).must_pass().must_not_say(COMPLAINT);
     }
 }

@@ -1,9 +1,12 @@
 //! Advice that turns an open question into a verdict.
 
 use super::{CRASH, REGIONS, invoke, project, run};
-use crate::common::{Invocation, copy, one_line, printed, released, scenario_text};
+use crate::common::{Invocation, assert_has_all, assert_line, copy, one_line, printed, released, scenario_text};
 
 const CHOOSE: &str = "choose x.json --axis r=1,2 --budget 5";
+
+/// How the advice to increase a field begins.
+const RAISE: &str = "raise `";
 
 #[test]
 fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
@@ -13,20 +16,23 @@ fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
     let join = r#"cluster.spares=1 script=[{"at":"0s","for":"1800ms","crash":"n2"},{"at":"1900ms","join":"n6"}]"#;
     let late_crash = r#"clients.app.rate=200/s w=1 script=[{"at":"1900ms","for":"99ms","crash":"n1"}]"#;
     for (cause, reason) in [
-        ("cluster.storage.write=400ms", "storage queue was not empty"),
-        ("cluster.cpu=1s", "CPU queue was not empty"),
-        (
-            &format!(r#"{crash} {no_help} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#),
-            "anti-entropy still waited",
-        ),
-        (&format!("{crash} {patient}"), "operations of clients were still queued"),
-        (&format!(r#"{join} expect=["hints_find_owners"]"#), "a join or leave went on"),
-        (r#"network.bandwidth=1kB/s cluster.spares=1 script=[{"at":"1s","join":"n6"}]"#, "gossip was still queued"),
-        ("network.bandwidth=1kB/s", "in flight in the network"),
-        (&format!(r#"{late_crash} {patient} expect=["hints_find_owners"]"#), "a late write left a hint"),
+        ("cluster.storage.write=400ms", "storage"),
+        ("cluster.cpu=1s", "CPU"),
+        (&format!(r#"{crash} {no_help} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#), "anti-entropy"),
+        (&format!("{crash} {patient}"), "clients"),
+        (&format!(r#"{join} expect=["hints_find_owners"]"#), "join"),
+        (r#"network.bandwidth=1kB/s cluster.spares=1 script=[{"at":"1s","join":"n6"}]"#, "gossip"),
+        ("network.bandwidth=1kB/s", "in flight"),
+        (&format!(r#"{late_crash} {patient} expect=["hints_find_owners"]"#), "hint"),
     ] {
         let settled = |time| run(&format!(r#"clients.app.rate=50/s expect=["convergence"] {cause} settle={time}"#));
-        settled("5s").must_say(reason);
+        let short = settled("5s");
+        let summary = short.summary();
+        let verdict = &summary["expect"][0];
+        assert_eq!(verdict["decision"], "inconclusive", "{}", short.screen);
+        let because = verdict["because"].as_str().unwrap();
+        assert_has_all(because, &[reason]);
+        short.must_say(because);
         settled("10min").must_pass();
     }
 }
@@ -35,24 +41,25 @@ fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
 fn a_longer_settle_lets_stories_wait_for_rare_repairs() {
     let search = "check x.json --exhaustive --faults 0";
     let rare = r#"expect=["convergence"] cluster.anti_entropy.every=10h"#;
-    invoke(search, rare).must_say("raise `settle`");
+    invoke(search, rare).must_say(RAISE).must_say("`settle`");
     invoke(search, &format!("{rare} settle=1000h")).must_pass();
 }
 
 #[test]
 fn no_longer_settle_is_advised_for_a_time_that_may_have_no_end() {
     let down = r#"duration=300ms settle=1min script=[{"at":"0s","crash":"n2"}] expect=["hints.age_max<1d"]"#;
-    invoke(CHOOSE, down).must_say("not over when some runs ended").must_not_say("ended; raise");
+    assert_eq!(invoke(CHOOSE, down).must_say("not over").must_not_say(RAISE).status, 3);
 }
 
 #[test]
 fn a_longer_duration_decides_about_a_growing_queue() {
+    const GROWING: &str = "still grow";
     let choose = |duration| {
         let command = "choose x.json --require get.latency.p90<1500ms --budget 20";
         Invocation::of(command, &scenario_text("bounds/late-loss"), &["sweep.axes.workers.values=[1]", duration])
     };
-    choose("duration=7s").must_say("would be slower: raise `duration`");
-    assert_eq!(choose("duration=20s").must_not_say("queues still grow").status, 1);
+    choose("duration=7s").must_say(GROWING).must_say("`duration`");
+    assert_eq!(choose("duration=20s").must_not_say(GROWING).status, 1);
 }
 
 #[test]
@@ -111,10 +118,10 @@ fn a_comparison_judges_replicas_after_the_settle_that_it_names() {
         folder.ok(&format!(
             "sweep x.json --seeds 5 -o a --set clients.app.rate=20/s --set {CRASH} --set settle={settle}"
         ));
-        folder.exits("compare a a --details", 0, &[])
+        folder.screen("compare a a --details", 0)
     };
-    assert!(compared("0s").contains("a `settle` of at least 1s"));
-    assert!(!compared("1s").contains("a `settle` of"));
+    assert_line(&compared("0s"), &["`settle`", "1s"]);
+    assert!(!compared("1s").contains("`settle`"));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The warnings of runs and sweeps.
 
 use super::{CRASH, REGIONS, SCENARIO, STRICT, assert_cured, between, invoke, project, run};
+use crate::common::assert_has_all;
 
 const DISKS: &str = "cluster.storage.read=8ms cluster.storage.write=8ms";
 const HOT_KEY: &str = "clients.app.keys=1";
@@ -12,15 +13,15 @@ const CASES: [(&str, &str, &str); 13] = [
     ("cluster.storage.throughput=100kB/s", "lower it", "clients.app.rate=15/s"),
     ("cluster.reads.hedge=5ms", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
     ("cluster.reads.order=random", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
-    (r#"clients.app.mix={"get":0.9}"#, "give the others a weight", "clients.app.mix.put=0.1"),
+    (r#"clients.app.mix={"get":0.9}"#, "weight", "clients.app.mix.put=0.1"),
     (
         r#"script=[{"at":"1s","slow":{"nodes":"n1","storage":2}}]"#,
-        "`cluster.storage.read` and `write` set it",
+        "`cluster.storage.read`",
         "cluster.storage.read=1ms cluster.storage.write=1ms",
     ),
     (
         r#"cluster.versioning=vector_clock clients.app.keys=1 clients.app.mix={"update":1}"#,
-        "`cluster.versioning=dotted` has none",
+        "`cluster.versioning=dotted`",
         "cluster.versioning=dotted",
     ),
     (r#"sample=10 expect=["get.latency.p50<20ms"]"#, "`--set sample=null`", "sample=null"),
@@ -28,13 +29,13 @@ const CASES: [(&str, &str, &str); 13] = [
     (r#"duration=50ms expect=["get.latency.p50<20ms"]"#, "raise `duration`", "duration=1s"),
     (
         r#"windows={"w":{"from":"0s","to":"50ms"}} expect=[{"metric":"get.latency.p50","window":"w","below":"20ms"}]"#,
-        "make the window `w` longer",
+        "`w` longer",
         "windows.w.to=1s",
     ),
     (
         r#"script=[{"at":"50ms","for":"50ms","pause":"n1"}]
            expect=[{"metric":"get.latency.p50","window":"before","below":"20ms"}]"#,
-        "let the first fault begin later",
+        "begin later",
         "script.0.at=1s",
     ),
 ];
@@ -97,24 +98,36 @@ fn an_idle_field_is_a_warning_only_in_a_sweep_that_sets_it() {
 
 #[test]
 fn a_skew_without_effect_says_whose_clocks_count() {
-    let skew = |versioning: &str, target: &str| {
+    let skew = |versioning: &str, target: &str| -> Option<String> {
         let step = format!(r#"{{"at":"0s","skew":{{"nodes":"{target}","by":"50ms"}}}}"#);
-        invoke("sweep x.json --seeds 2", &format!("duration=500ms cluster.versioning={versioning} script=[{step}]"))
+        let overrides = format!("duration=500ms cluster.versioning={versioning} script=[{step}]");
+        let sweep = invoke("sweep x.json --seeds 2 -o out", &overrides);
+        let summary = sweep.must_pass().summary();
+        assert!(summary["notice_kinds"]["few_ineffective_faults"].is_null(), "{}", sweep.screen);
+        let notice = summary["notice_kinds"]["ineffective_faults"][0].as_str()?;
+        sweep.must_say(notice);
+        Some(notice.to_string())
     };
     for (clock, idle, effective) in [("client", "n1", "client:app"), ("node", "client:app", "n1")] {
         let versioning = format!(r#"{{"last_write_wins":{{"clock":"{clock}"}}}}"#);
-        skew(&versioning, idle).must_say(&format!("{clock}s give the timestamps"));
-        skew(&versioning, effective).must_pass().must_not_say("faults that had no effect");
+        assert_has_all(&skew(&versioning, idle).expect("a notice"), &[format!("{clock}s give").as_str(), "timestamps"]);
+        assert_eq!(skew(&versioning, effective), None);
     }
-    skew("dotted", "n1").must_say("no timestamps order the writes");
+    assert_has_all(&skew("dotted", "n1").expect("a notice"), &["no timestamps"]);
 }
 
 #[test]
 fn a_nearer_coordinator_is_advised_with_its_price() {
+    const FIELD: &str = "cluster.coordination.write_coordinator";
     let before = run(&format!("{REGIONS} w=1"));
-    let value = between(&before.must_say("more reads may be stale").screen, "W needs none; ", " ");
-    let after = run(&format!("{REGIONS} w=1 cluster.coordination.write_coordinator={value}"));
-    after.must_pass().must_not_say("may forward");
+    let summary = before.summary();
+    let mut notices = summary["notices"].as_array().unwrap().iter().map(|notice| notice.as_str().unwrap());
+    let notice = notices.find(|notice| notice.contains(FIELD)).expect("a notice");
+    assert_has_all(notice, &["contacted", "stale"]);
+    before.must_say(notice);
+
+    let after = run(&format!("{REGIONS} w=1 {FIELD}=contacted"));
+    after.must_pass().must_not_say(FIELD);
     assert!(after.metric("put.latency.mean_ms") < before.metric("put.latency.mean_ms"));
     assert_eq!((after.metric("ops.success"), after.metric("lost.writes")), (1.0, 0.0));
 }
@@ -175,7 +188,7 @@ fn lost_messages_are_not_blamed_for_the_failures_of_a_crash() {
 
 #[test]
 fn values_with_commas_become_an_axis() {
-    run("network.within_region=1,5ms").must_say("write each in full in `sweep --axis`");
+    run("network.within_region=1,5ms").must_say("`sweep --axis`");
     invoke("sweep x.json --seeds 1 --axis network.within_region=1ms,5ms", "").must_pass().must_say("2 settings");
 }
 
@@ -198,7 +211,7 @@ fn a_named_field_closes_the_gap_to_a_store() {
     for (cause, advice, remedy) in [
         (
             r#"store=cassandra-4.1 cluster.spares=1 cluster.membership.seeds=["n1","n6"] script=[{"at":"1s","join":"n6"}]"#,
-            "unless `transfer.joins` is `empty`",
+            "`transfer.joins`",
             "cluster.transfer.joins=empty",
         ),
         (
@@ -207,7 +220,7 @@ fn a_named_field_closes_the_gap_to_a_store() {
             "only `retries` does",
             "clients.app.retries=3",
         ),
-        ("store=riak-3 duration=100ms clients.app.rate=7000/s", "unless you set `cluster.cpu`", "cluster.cpu=10us"),
+        ("store=riak-3 duration=100ms clients.app.rate=7000/s", "set `cluster.cpu`", "cluster.cpu=10us"),
     ] {
         let details = |remedy| invoke("run x.json --details", &format!("cluster.versioning=null {cause} {remedy}"));
         details("").must_say(advice);

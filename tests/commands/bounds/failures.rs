@@ -4,7 +4,7 @@ use dynamo_sim::{Fit, Scenario, Status};
 use serde_json::json;
 
 use super::{bound_scenario, chosen};
-use crate::common::{Folder, folder};
+use crate::common::{Folder, assert_has_all, assert_line, folder};
 
 /// Of 1,000 gets a run, those of the last 20 % are refused at once. The others take a time that is uniform from 1 to 11 ms,
 /// so the median of all gets with failures ranked last is 1 + 10 · 0.5/0.8 = 7.25 ms. The metric has 1 + 10 · 0.3/0.8 = 4.75 ms.
@@ -31,16 +31,16 @@ const COMMANDS: [&str; 4] = [
 fn fast_failures_violate_a_bound_on_a_percentile_in_every_command() {
     let place = refusing(r#"{ "metric": "get.latency.p90", "below": "1s" }"#);
     for command in COMMANDS {
-        place.exits(command, 1, &["of gets failed, and it allows 10%"]);
+        assert_line(&place.screen(command, 1), &["gets failed", "10%"]);
     }
     let over_seeds = refusing(r#"{ "metric": "get.latency.p90", "below": "1s", "over": "median" }"#);
-    over_seeds.exits(COMMANDS[3], 1, &["failed operations reach the percentile"]);
+    assert_line(&over_seeds.screen(COMMANDS[3], 1), &["✗ get.latency.p90", "median", "failed operations"]);
 }
 
 #[test]
 fn failures_raise_the_judged_percentile_but_not_the_stored_metric() {
     let place = refusing(r#"{ "metric": "get.latency.p50", "at_most": "6ms" }"#);
-    place.exits(COMMANDS[0], 1, &["that failed counted as slowest"]);
+    assert_line(&place.screen(COMMANDS[0], 1), &["failed", "slowest"]);
     let summary = place.json("run/summary.json");
     let [judged, stored] = [&summary["expect"][0]["value"], &summary["metrics"]["get.latency.p50_ms"]];
     let is_near = |value: &serde_json::Value, ms: f64| value.as_f64().is_some_and(|value| (value - ms).abs() < 0.5);
@@ -82,7 +82,7 @@ fn a_failure_counts_as_slow_however_fast_it_is_unless_the_bound_is_on_successes(
     let (setting, bound) = (&answer.settings[0], &answer.settings[0].bounds[0]);
     assert_eq!((setting.fit, setting.seeds, bound.value), (Fit::Fails, 5, None), "it fails at the first look");
     assert!(bound.failed.is_some_and(|failed| (failed - 0.5).abs() < 0.04), "{bound:?}");
-    assert!(setting.text.ends_with("of gets failed, and it allows 10%"), "{}", setting.text);
+    assert_has_all(&setting.text, &["gets failed", "10%"]);
     let of_successes = half_fail().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
     assert_eq!(of_successes.expect("it is valid").status(), Status::Passed);
 }

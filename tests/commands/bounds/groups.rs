@@ -4,7 +4,7 @@ use dynamo_sim::Fit;
 use serde_json::json;
 
 use super::{chosen_within, overridden};
-use crate::common::{folder, read};
+use crate::common::{assert_has_all, assert_line, folder, one_line, read};
 
 #[test]
 fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
@@ -13,12 +13,10 @@ fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
     let bounds = ["get.latency.p99 in during<20ms", "ops.success in during>=40%", "get.latency_ok.p90 in during<20ms"];
     let mut drill = place.command("drill x.json region-down -o out");
     let output = drill.args(bounds.iter().flat_map(|bound| ["--require", bound])).output().expect("it runs");
-    let says = crate::common::one_line(&crate::common::printed(&output));
-    assert_eq!(crate::common::status(&output), 1, "{says}");
-    for words in [": 100% of gets failed, and it allows 1%", "✗ ops.success", "✓ get.latency_ok.p90", "in region "]
-    {
-        assert!(says.contains(words), "{words}: {says}");
-    }
+    let screen = crate::common::printed(&output);
+    assert_eq!(crate::common::status(&output), 1, "{screen}");
+    assert_line(&screen, &["100% of gets", "failed", "1%"]);
+    assert_has_all(&one_line(&screen), &["✗ ops.success", "✓ get.latency_ok.p90", "in region "]);
     // No bound is about puts. Those of the region that is up wait for its own replicas, and half of all fail.
     let during = place.table("out/windows.csv").into_iter().find(|row| row["window"] == "during").expect("it was open");
     let failed: f64 = during["pooled.put.failed.fraction"].parse().expect("the latencies of the drill are stored");

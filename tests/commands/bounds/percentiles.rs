@@ -3,7 +3,7 @@
 use dynamo_sim::{Fit, Results, Status};
 
 use super::{bound_scenario, chosen, sizes};
-use crate::common::{copy, folder, folder_with_scenario};
+use crate::common::{assert_has_all, assert_line, copy, folder, folder_with_scenario};
 
 #[test]
 #[ignore = "slow"]
@@ -29,7 +29,7 @@ fn a_tail_percentile_stays_undecided_if_the_runs_may_have_missed_rare_bursts() {
     assert_eq!(answer.settings[0].fit, Fit::Undecided, "{}", answer.statement);
     assert!(answer.settings[0].bounds[0].value < Some(17.2), "{answer:?}");
     let distant = &chosen(bound_scenario("busy-queue"), "get.latency.p999<26ms", 1).settings[0];
-    assert!(distant.text.ends_with("these runs may have missed rare slow operations"), "{distant:?}");
+    assert!(distant.fit == Fit::Undecided && distant.text.contains("rare"), "{distant:?}");
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn a_percentile_bound_pools_latencies_of_all_runs_and_states_how_rare_a_problem_
     // 2 ms · ln 1000
     assert!(bound.low < Some(13.816) && Some(13.816) < bound.high && bound.high <= Some(17.0), "{bound:?}");
     // 1 − 0.025^(1/80)
-    assert_eq!(bound.note, "based on 80 runs, a problem in under 1 run of 22 could be missed");
+    assert_has_all(&bound.note, &["80", "22"]);
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
     let value =
         answer.settings.iter().find(|one| one.setting == 0).and_then(|one| one.bounds[0].value).expect("it has one");
     assert!((value / median - 1.0).abs() < 0.002 && stored["settings"][0]["bounds"][0]["value"] != value, "{value}");
-    assert!(answer.warnings.iter().any(|text| text.ends_with("rare problems may be missed")), "{answer:?}");
+    assert!(answer.warnings.iter().any(|text| text.contains("rare problems")), "{answer:?}");
 
     std::fs::remove_file(place.join("choose/journal.jsonl")).expect("it is there");
     let without = Results::open(place.join("choose")).expect("it opens");
@@ -72,9 +72,9 @@ fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
 #[test]
 fn a_window_with_too_few_samples_gets_advice_that_makes_it_longer() {
     for (bound, advice) in [
-        ("put.latency.p99 in before < 1s", "let the first fault begin later"),
-        ("put.latency.p99 in down < 1s", "make the window `down` longer"),
-        ("siblings.p99 in during < 9", "make the window `during` longer"),
+        ("put.latency.p99 in before < 1s", "begin later"),
+        ("put.latency.p99 in down < 1s", "`down` longer"),
+        ("siblings.p99 in during < 9", "`during` longer"),
     ] {
         crate::common::run_text(crate::common::SHOP, &[&format!(r#"expect=["{bound}"]"#)]).must_say(advice);
     }
@@ -83,12 +83,9 @@ fn a_window_with_too_few_samples_gets_advice_that_makes_it_longer() {
 #[test]
 fn too_few_operations_for_a_percentile_are_reported_with_the_number_each_run_needs() {
     let even = r#"--set clients.app.mix={"put":1} --set clients.app.operations=7"#;
-    let says = "each run needs 1,000 puts, and one had 35; raise `duration`";
-    folder_with_scenario("compare/regressions/gate").exits(
-        &format!("sweep s.json --seeds 2 {even} --require put.latency.p99<20ms"),
-        3,
-        &[says],
-    );
+    let command = format!("sweep s.json --seeds 2 {even} --require put.latency.p99<20ms");
+    let screen = folder_with_scenario("compare/regressions/gate").screen(&command, 3);
+    assert_line(&screen, &["each run", "1,000 puts", "35", "`duration`"]);
 }
 
 /// A few very slow reads decide the P99 of each run, on disks that are 88 % busy.

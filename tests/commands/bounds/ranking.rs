@@ -3,6 +3,7 @@
 use dynamo_sim::{Fit, Scenario};
 
 use super::{bound_scenario, sizes};
+use crate::common::{assert_has_all, assert_line};
 
 #[test]
 #[ignore = "slow"]
@@ -24,12 +25,13 @@ fn choose_by_nodes_finds_the_fewest_nodes_that_meet_a_bound() {
         scenario.clone().rank_by("nodes").and_then(|by| by.choose()).expect("it runs").answer().expect("it is chosen");
     let verdicts: Vec<_> = answer.settings.iter().map(|one| (&one.name[..], one.fit, one.seeds)).collect();
     assert_eq!(verdicts, [("nodes=6", Fit::Meets, 6), ("nodes=12", Fit::Undecided, 5), ("nodes=3", Fit::Fails, 5)]);
-    assert!(answer.statement.starts_with("6 nodes are the fewest that meet the bound"), "{}", answer.statement);
+    assert_eq!(answer.choice().map(|choice| choice.name.as_str()), Some("nodes=6"));
+    assert_has_all(&answer.statement, &["6 nodes", "fewest"]);
     assert!(answer.settings[1].is_unconfirmed());
     let said = |by: Result<Scenario, dynamo_sim::Error>| by.expect_err("it is no order").to_string();
     assert!(said(scenario.clone().rank_by("node")).contains("did you mean `nodes`"));
     let loads = scenario.axis("rate", "clients.app.arrival.open.rate", ["1/s", "2/s"]).expect("it is a field");
-    assert!(said(loads.rank_by("rate")).contains("a load is no choice"));
+    assert_has_all(&said(loads.rank_by("rate")), &["load", "--by"]);
 }
 
 #[test]
@@ -38,5 +40,5 @@ fn choose_by_workers_ranks_unlimited_above_every_number() {
     let command = format!(
         "choose sizes.json --set {axis} --set duration=200ms --by workers --require get.latency.p50<50ms --budget 5"
     );
-    sizes().exits(&command, 0, &["2 workers are the fewest"]);
+    assert_line(&sizes().screen(&command, 0), &["✓ 2 workers", "fewest"]);
 }

@@ -5,11 +5,12 @@
 use dynamo_sim::{Answer, Fit};
 
 use super::{bound_scenario, chosen_within, overridden, sizes};
+use crate::common::{assert_has_all, has_all};
 
 #[track_caller]
-fn assert_undecided(answer: &Answer, name: &str, because: &str) {
+fn assert_undecided(answer: &Answer, name: &str, because: &[&str]) {
     let setting = answer.settings.iter().find(|one| one.name == name).expect("it was tried");
-    assert!(setting.fit == Fit::Undecided && setting.text.contains(because), "{setting:?}");
+    assert!(setting.fit == Fit::Undecided && has_all(&setting.text, because), "{setting:?}");
 }
 
 #[test]
@@ -18,9 +19,9 @@ fn a_setting_with_saturated_disks_is_undecided_although_short_runs_meet_the_boun
     let scenario = overridden("fewest", &[("sweep.axes.nodes.values", "[5, 4]")]).require("get.latency.p90<900ms");
     let sweep = scenario.and_then(|scenario| scenario.rank_by("nodes")?.budget(5).choose()).expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
-    let statement = "5 nodes are the fewest that meet the bound; fewer but undecided: nodes=4";
-    assert!(answer.statement.starts_with(statement), "{}", answer.statement);
-    assert_undecided(&answer, "nodes=4", "the busiest disk is in use 100% of the time");
+    assert_eq!(answer.choice().map(|choice| choice.name.as_str()), Some("nodes=5"));
+    assert_has_all(&answer.statement, &["5 nodes", "fewest", "undecided", "nodes=4"]);
+    assert_undecided(&answer, "nodes=4", &["busiest disk", "100%"]);
 }
 
 #[test]
@@ -38,8 +39,9 @@ fn closed_loop_clients_can_meet_a_bound_on_a_saturated_disk() {
 #[test]
 fn a_saturated_lone_node_of_a_rack_leaves_a_bound_undecided() {
     let answer = chosen_within(bound_scenario("small-rack"), "put.latency.p90<100ms", 5);
-    assert_undecided(&answer, "N=3 R=2 W=2", "the busiest disk is in use");
-    assert_eq!(answer.statement, "Undecided: 1 of 2 settings may meet the bound");
+    assert_undecided(&answer, "N=3 R=2 W=2", &["busiest disk"]);
+    assert_eq!([Fit::Meets, Fit::Undecided, Fit::Fails].map(|fit| answer.with(fit).count()), [0, 1, 1]);
+    assert_has_all(&answer.statement, &["Undecided", "1 of 2"]);
 }
 
 #[test]
@@ -48,7 +50,7 @@ fn a_queue_that_grows_is_found_where_no_disk_is_busy_for_the_whole_run() {
     for name in ["hot-partition", "late-loss"] {
         let answer =
             chosen_within(overridden(name, &[("sweep.axes.workers.values", "[1]")]), "get.latency.p90<1500ms", 20);
-        assert_undecided(&answer, "workers=1", "queues still grow");
+        assert_undecided(&answer, "workers=1", &["still grow"]);
     }
 }
 

@@ -4,7 +4,7 @@ use dynamo_sim::cluster::config::{Action, Fault};
 use serde_json::{Value as Json, json};
 
 use super::harms::{harm, printed_json};
-use crate::common::{config, folder};
+use crate::common::{assert_line, config, folder};
 
 /// Clients stamp the writes. A clock that steps back by 2 s gives the later of two writes the older timestamp.
 const SKEW: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "3s", "settle": "2s",
@@ -37,10 +37,15 @@ fn clock_skew_is_injected_into_the_clocks_that_assign_timestamps() {
     assert_eq!(skewed(&[("chaos.skew.among", "client:readers")]), (0, vec![0]));
 
     let directory = folder(&[("skew.json", SKEW)]);
-    directory.exits("check skew.json --seeds 1 -j 1 --details", 1, &["clock skew in 1 run", "cause clock skew"]);
-    let in_vain = ["No fault had any effect", "clock skew no effect"];
-    let said = directory.exits("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0, &in_vain);
-    assert!(!said.contains("Faults tried"), "{said}");
+    let tried = "Faults tried";
+    let effective = directory.screen("check skew.json --seeds 1 -j 1 --details", 1);
+    assert_line(&effective, &[tried, "clock skew", "1 run"]);
+    assert_line(&effective, &["cause clock skew"]);
+
+    let in_vain = directory.screen("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
+    assert_line(&in_vain, &["No fault", "effect"]);
+    assert_line(&in_vain, &["clock skew", "no effect"]);
+    assert!(!in_vain.contains(tried), "{in_vain}");
 }
 
 #[test]

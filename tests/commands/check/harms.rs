@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, status, text};
+use crate::common::{Folder, assert_line, folder, one_line, status, text};
 
 /// Each key has one copy, which is not flushed before the clients stop.
 const ONE_COPY: &str = r#"{ "version": 1, "duration": "2s", "settle": "5s",
@@ -47,7 +47,7 @@ pub fn harm<'a>(check: &'a Json, kind: &str) -> &'a Json {
 #[ignore = "slow"]
 fn power_failures_lose_the_writes_of_a_store_that_never_flushes() {
     let directory = folder(&[("one.json", ONE_COPY)]);
-    let says = ["Lost writes in", "went down before they had flushed", "power failures", "--set chaos.wipe=on"];
+    let says = ["Lost writes in", "flushed", "power failures", "--set chaos.wipe=on"];
     directory.exits("check one.json --seeds 1..12 -j 1 --details", 1, &says);
     // A file that has its own `chaos` leaves the disks open too.
     directory.write("chaos.json", ONE_COPY.replace(r#""expect""#, r#""chaos": {}, "expect""#));
@@ -133,7 +133,9 @@ fn check_counts_the_anomalies_and_failures_of_a_scripted_scenario_exactly() {
     assert_eq!(check["faults"]["share_of_time"], 0.5);
     // Without time to recover, replicas that a repair may mend are no finding, and are not hidden either.
     let hasty = r#"check story.json --seeds 1 --set settle=0s --set cluster.anti_entropy={"every":"1h"}"#;
-    let said = directory.exits(hasty, 0, &["needs a longer `settle` in 1 run"]);
+    let screen = directory.screen(hasty, 0);
+    assert_line(&screen, &["converge", "`settle`", "1 run"]);
+    let said = one_line(&screen);
     assert!(!said.contains("eplicas that stay different"), "{said}");
 }
 

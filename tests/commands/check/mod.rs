@@ -18,7 +18,9 @@ use dynamo_sim::scenario::swarm::{self, Additions, Swarm};
 use dynamo_sim::{Host, Progress, Scenario};
 use serde_json::Value as Json;
 
-use crate::common::{Folder, copy_of, folder, folder_with_scenario, read, run, status, text};
+use crate::common::{
+    Folder, assert_has_all, assert_line, copy_of, first_lines, folder, folder_with_scenario, read, run, status, text,
+};
 
 /// A file of one's own: no faults, and an expectation that random ones break.
 const OWN: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
@@ -220,7 +222,7 @@ fn liveness_is_inconclusive_if_all_nodes_stay_down() {
     let output = run(&["check", "dead.json", "--seeds", "1..2"], directory.path());
     let printed = text(&output.stdout);
     assert_eq!(status(&output), 3, "{printed}{}", text(&output.stderr));
-    assert!(printed.contains("inconclusive: liveness: too few nodes are running at the end"), "{printed}");
+    assert_line(&printed, &["inconclusive", "liveness", "too few nodes"]);
 }
 
 #[test]
@@ -276,10 +278,8 @@ fn list_describes_every_coverage_point() {
     let directory = folder(&[]);
     let printed = text(&run(&["list", "--marks"], directory.path()).stdout);
     assert_eq!(printed.lines().count(), CoveragePoint::ALL.len());
-    assert!(
-        CoveragePoint::ALL.len() >= 40 && printed.contains("A stand-in stores a write as a hint for its owner."),
-        "{printed}"
-    );
+    assert!(CoveragePoint::ALL.len() >= 40);
+    assert_line(&printed, &["hint_stored", "stand-in"]);
 }
 
 /// In this seed a former owner redirects a write to a suspected pending replica, which had not been asked. The new
@@ -311,12 +311,13 @@ fn check_audits_invariants_on_some_seeds_and_all_failing_ones_without_changing_r
 #[test]
 #[ignore = "slow"]
 fn a_check_begins_with_its_verdict_and_fits_a_screen() {
-    for (quorum, first) in
-        [("strict", "✓ Passed: both expectations were met in 5 runs."), ("sloppy", "✗ Failed: stale reads in ")]
+    for (quorum, first, details) in
+        [("strict", "✓ Passed", &["both expectations", "5 runs"][..]), ("sloppy", "✗ Failed", &["stale reads"])]
     {
         let command = format!("check s.json --seeds 5 --set duration=3s --set cluster.replication.quorum={quorum}");
         let screen = text(&folder_with_scenario("compare/regressions/gate").run(&command).stdout);
         assert!(screen.starts_with(first) && screen.lines().count() <= 20, "{screen}");
+        assert_has_all(&first_lines(1, &screen), details);
         assert!(screen.lines().all(|line| line.chars().count() <= 100 || line.contains("dynamo-sim")), "{screen}");
     }
 }

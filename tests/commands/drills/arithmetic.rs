@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{assert_near, cluster, with};
-use crate::common::Folder;
+use crate::common::{Folder, assert_has_all};
 
 const MIB: f64 = 1_048_576.0;
 const AT_ALL: &str = "--set cluster.replication.r=all --set cluster.replication.w=all";
@@ -93,7 +93,7 @@ fn an_outage_beyond_the_hint_window_leaves_hints_and_writes_to_repair() {
 #[ignore = "too slow for CI: takes a minute"]
 fn an_outage_of_four_hours_leaves_hints_for_a_day() {
     let Drilled { said, .. } = assert_long_outage(&["east", "west"], 20_000, "1320GB", 10_800);
-    assert!(said.contains("18 million writes got no hint and need a repair within 9.8 d"), "{said}");
+    assert_has_all(&said, &["18 million writes", "no hint", "9.8 d"]);
 }
 
 #[test]

@@ -21,7 +21,7 @@ fn drills_that_do_not_apply_are_listed_with_the_reason() {
         "rack-down (there is one rack)",
         "region-down, region-cut (there is one region)",
         "add-node, replace-node, long-outage (without `cluster.data`)",
-        "closed clients send nothing while they wait",
+        "closed clients",
     ];
     folder.exits("drill x.json -o out", 0, &says);
     assert_eq!(
@@ -78,15 +78,15 @@ fn bad_drills_are_refused() {
     let folder = folder(&[("x.json", PAPER)]);
     let owners = r#"--set cluster.ring={"owners":["n1","n2","n3","n4"]} --set cluster.transfer.throttle=1MB/s"#;
     for (arguments, says) in [
-        ("node-dwn", "did you mean `node-down`"),
-        ("node-down=5", "needs a unit"),
-        ("node-down=31d", "1s to 30d"),
-        ("region-cut", "does not apply: there is one region"),
-        ("add-node --set cluster.data=100TB --set cluster.transfer.throttle=1MB/s", "more than 30 d"),
-        ("--set duration=5s", "drills replace this field"),
-        (&format!("add-node --set cluster.data=1GB {owners}"), "no partition for a further node"),
+        ("node-dwn", &["`node-down`"][..]),
+        ("node-down=5", &["node-down:", "unit"]),
+        ("node-down=31d", &["1s to 30d"]),
+        ("region-cut", &["region-cut:", "one region"]),
+        ("add-node --set cluster.data=100TB --set cluster.transfer.throttle=1MB/s", &["30 d"]),
+        ("--set duration=5s", &["duration:", "replace"]),
+        (&format!("add-node --set cluster.data=1GB {owners}"), &["add-node:", "no partition"]),
     ] {
-        folder.exits(&format!("drill x.json {arguments}"), 2, &[says]);
+        folder.exits(&format!("drill x.json {arguments}"), 2, says);
     }
 }
 

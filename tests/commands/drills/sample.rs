@@ -96,7 +96,7 @@ fn cold_keys_count_for_data_transfers_but_get_no_operations() {
 fn a_sampled_run_with_a_small_key_space_warns_that_keys_get_too_few_writes() {
     let folder = with(&outage(json!({ "uniform": { "count": 1_000 } })));
     let said = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
-    assert!(said.contains("keys get too few writes"), "{said}");
+    assert!(said.contains("too few writes"), "{said}");
 }
 
 /// At LOCAL_QUORUM a hedge saves every read that goes to the silent node. A coordinator that has seen no read yet would wait

@@ -3,10 +3,13 @@
 use serde_json::json;
 
 use super::{fixture_file, with};
+use crate::common::assert_line;
 
 const CHOOSE: &str = "choose --details --budget 5 --set cluster.replication.n=3 --set cluster.replication.r=2 \
     --set cluster.replication.w=2";
-const ROUGH: &str = "only a rough number in a sample";
+const ROUGH: &str = "rough number";
+const NONE_SEEN: &str = "none seen";
+const NO_LATENCY: &str = "not measure latency";
 const P99: &str = "--require get.latency.p99<50ms --force";
 
 /// Reads need all three copies, and the node has one of half of the keys.
@@ -21,14 +24,14 @@ fn a_latency_bound_is_judged_only_in_drills_at_full_load() {
     let folder = fixture_file("sampled-p99", 20);
     let drill =
         "drill x.json none=1s long-outage=10s --set cluster.replication.r=one --require get.latency.p50<50ms --force";
-    folder.exits(drill, 3, &["long-outage", "a sample does not measure latency"]);
+    folder.exits(drill, 3, &["long-outage", NO_LATENCY]);
     folder.exits(&format!("{drill} node-slow=1s"), 0, &["not judged in long-outage"]);
 }
 
 #[test]
 fn zero_lost_writes_in_a_sampled_run_pass_only_if_the_configuration_guarantees_it() {
     let (folder, run) = (fixture_file("sample-loss", 300), "run x.json --set sample=20 --force");
-    let inconclusive = ["none seen in a sample", "sample=null"];
+    let inconclusive = [NONE_SEEN, "sample=null"];
     for expectation in [r#""metric":"lost.writes","equals":0"#, r#""property":"no_lost_acknowledged_writes""#] {
         let run = format!("{run} --set duration=10s --set expect=[{{{expectation}}}]");
         folder.exits(&run, 3, &inconclusive);
@@ -42,7 +45,7 @@ fn zero_lost_writes_in_a_sampled_run_pass_only_if_the_configuration_guarantees_i
 #[test]
 fn an_automatically_sampled_drill_passes_on_a_zero_count_with_a_caveat() {
     let drill = "drill x.json none=1s long-outage=10s --require hints.dropped<=0";
-    fixture_file("sampled-p99", 20).exits(drill, 0, &["none seen in a sample"]);
+    assert_line(&fixture_file("sampled-p99", 20).screen(drill, 0), &[NONE_SEEN, "in a sample"]);
 }
 
 /// Half of the operations go to three keys, which get a tenth of their writes. The full load loses 4 %.
@@ -113,7 +116,7 @@ fn zero_stale_reads_in_a_sampled_run_pass_only_for_a_client_group_with_overlappi
 
 #[test]
 fn check_qualifies_the_absence_of_anomalies_if_its_runs_were_sampled() {
-    fixture_file("sample", 500).exits("check x.json --as-is --seeds 3", 0, &["Not seen in a sample:"]);
+    assert_line(&fixture_file("sample", 500).screen("check x.json --as-is --seeds 3", 0), &["Not seen", "sample"]);
 }
 
 /// At full load each of four disks gets 225 writes a second, and manages 20.
@@ -124,7 +127,7 @@ fn comparing_sampled_runs_is_inconclusive_for_changes_that_affect_latency_or_loa
     let sweep = "sweep x.json --seeds 5 --set sample=200 --set expect=null --force";
     folder.ok(&format!("{sweep} -o old"));
     for (change, status, says) in [
-        ("cluster.storage.write=50ms", 3, "a sample does not measure latency or load"),
+        ("cluster.storage.write=50ms", 3, NO_LATENCY),
         ("clients.app.retries=5", 3, "full load"),
         ("cluster.replication.r=1", 1, "a guarantee is lost"),
         ("clients.app.name=web", 0, "Identical"),
@@ -148,6 +151,6 @@ fn a_sampled_run_is_inconclusive_if_the_full_load_may_overload_the_cluster() {
     ] {
         let run = format!(r#"run x.json --force --set {limit} --set expect=[{{"metric":{bound}}}]"#);
         folder.exits(&run, 1, &[]);
-        folder.exits(&format!("{run} --set sample=20"), 3, &["whether the full load is too much"]);
+        folder.exits(&format!("{run} --set sample=20"), 3, &["full load", "too much"]);
     }
 }

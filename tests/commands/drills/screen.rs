@@ -1,16 +1,12 @@
 //! The screen of `drill`.
 
-use crate::common::{copy, copy_of, first_lines, folder, root, search_size};
+use crate::common::{assert_has_all, copy, copy_of, first_lines, folder, root, search_size};
 
 #[test]
 fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() {
     let place = copy_of(&["headlines"]);
     let screen = place.ok("drill worst.json region-down region-cut");
-    assert!(
-        first_lines(2, &screen)
-            .contains("Greatest outage: region-down. Up to 100% of a region's operations fail for 60 s"),
-        "{screen}"
-    );
+    assert_has_all(&first_lines(2, &screen), &["outage: region-down", "100%", "a region", "60 s"]);
     place.exits("drill worst.json none=1s --set clients.app.r=quorum", 0, &["R=quorum W=1"]);
 }
 

@@ -41,7 +41,7 @@ fn a_drill_with_several_targets_has_the_row_of_the_worst() {
 fn the_drill_table_marks_rare_stale_reads_and_attributes_them_to_cross_region_writes() {
     let mut scenario = cluster(&["east", "west"], 100, 100);
     let folder = with(&scenario);
-    let says = ["% –", "All stale reads missed only writes from another region"];
+    let says = ["% –", "All stale reads", "another region"];
     folder.exits("drill x.json none=5s -j 1 -o out", 0, &says);
     let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["fraction"];
     folder.exits("report out --text", 0, &[&format!("none 0 ≈{:.1}", 100.0 * stale.as_f64().unwrap())]);

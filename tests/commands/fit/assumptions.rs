@@ -6,6 +6,12 @@ use serde_json::{Value as Json, json};
 use super::{measured, only_gets, options};
 use crate::common::{read, root};
 
+/// The field paths that a message names, in order.
+fn field_paths(message: &str) -> Vec<&str> {
+    let words = message.split([' ', ',', '`']).map(|word| word.trim_end_matches(['.', ':', ';']));
+    words.filter(|word| word.contains('.')).collect()
+}
+
 #[test]
 #[ignore = "slow"]
 fn the_overhead_of_a_load_generator_is_not_taken_for_storage() {
@@ -32,9 +38,10 @@ fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
     let scenario = Import::load(&files).unwrap().scenario().set("warmup", "0s").unwrap();
     let fit = scenario.fit_with(&Measurements::load(&files[2]).unwrap(), &options(&["network"], 1)).unwrap();
     let assumed = fit.warnings().iter().filter(|warning| warning.kind == FitWarningKind::Assumed);
-    let named: Vec<_> = assumed.map(|own| own.text.split_once(": ").unwrap().1.split_once(". ").unwrap().0).collect();
-    let conditions = "cluster.replication.r, cluster.replication.w, clients.app.arrival.open.rate";
-    assert_eq!(named, ["cluster.storage.read, cluster.storage.write", conditions]);
+    let named: Vec<_> = assumed.map(|warning| field_paths(&warning.text)).collect();
+    let delays = vec!["cluster.storage.read", "cluster.storage.write"];
+    let conditions = vec!["cluster.replication.r", "cluster.replication.w", "clients.app.arrival.open.rate"];
+    assert_eq!(named, [delays, conditions]);
     // The coordinator has timed these requests, so the delay of clients is not free.
     assert!(fit.delays().iter().all(|delay| delay.path != "network.client"));
 }
@@ -43,6 +50,8 @@ fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
 fn fit_warns_that_a_delay_left_at_its_default_is_an_assumption() {
     let scenario = only_gets().set("origins", "null").unwrap();
     let fit = scenario.fit_with(&measured(&[("", "quantile,get_ms\n0.5,1\n")]), &options(&["storage"], 1)).unwrap();
-    let is_named = |own: &dynamo_sim::FitWarning| own.text.contains("outside them: network.within_region. ");
+    let is_named = |warning: &dynamo_sim::FitWarning| {
+        warning.kind == FitWarningKind::Assumed && field_paths(&warning.text) == ["network.within_region"]
+    };
     assert!(fit.warnings().iter().any(is_named), "{:?}", fit.warnings());
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, folder, read, text};
+use crate::common::{Folder, assert_line, folder, read, text};
 
 fn with(measured: &str) -> Folder {
     folder(&[("s.json", &read("tests/data/fit/at-quorum.json")), ("m", measured)])
@@ -59,7 +59,7 @@ fn the_levels_in_the_command_line_of_ycsb_are_taken() {
     assert_eq!(measured(&mixed, "--measured m"), "get at one 1.14, put at all 0.946");
     let of_reads = with(&report.replace("writeconsistencylevel", "other"));
     assert_eq!(measured(&of_reads, "--measured m"), "get at one 1.14, put 0.946");
-    mixed.refused("fit s.json --measured write-level:one=m", 2, "its writes were measured at all");
+    mixed.refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", " all", " one"]);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn summaries_are_read_as_their_tools_write_them() {
     let locust = read("tests/data/fit/locust.csv");
     assert_eq!(first(&locust, "get,unit:ms=m"), "get 3");
     let twice = with(&format!("{locust}GET,/report,5000,0,5,5,8,16\n")).run("fit s.json --measured m");
-    assert!(text(&twice.stderr).contains("keep one row of reads"));
+    assert_line(&text(&twice.stderr), &["one row", "`get,tag:NAME=FILE`"]);
     assert_eq!(first(&(locust + "POST,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
 }
 

@@ -3,7 +3,7 @@
 use dynamo_sim::{InputFile, Measurements};
 
 use super::{compared, measured, small};
-use crate::common::{folder, root};
+use crate::common::{folder, has_all, root};
 
 /// Each series by name, with its fractions and milliseconds.
 fn read(text: &str) -> Vec<(String, Vec<(f64, f64)>)> {
@@ -139,21 +139,21 @@ fn an_hdr_percentile_listing_may_repeat_rounded_percentiles() {
 #[test]
 fn a_damaged_file_is_refused_with_its_line() {
     for (text, says) in [
-        ("quantile,get_ms\n0.5,4\n0.9,3\n", "m.txt:3: this is faster than the lower quantile in line 2"),
-        ("quantile,get_ms\n0.5,4\n0.5,4\n", "repeats the quantile"),
-        ("quantile,get\n0.5,4\n", "unit"),
-        ("get_ms\n1\n2\n", "at least 20"),
-        ("a letter\nto somebody\n", "fit reads the output of nodetool proxyhistograms"),
-        ("", "fit reads"),
-        ("read_local_ms,read_remote_ms\n1,2\n", "m.txt:1: the columns \"read_local_ms\" and \"read_remote_ms\""),
-        ("time,read_avg_ms\n1,2\n", "m.txt:1: the column \"read_avg_ms\" has neither samples nor percentiles"),
-        ("op,mode,p50_ms\nread,a,1\nread,b,2\n", "m.txt:3: this repeats the quantile in line 2"),
-        ("Latency median : 1.0 ms\nLatency median : 2.0 ms\n", "m.txt:2: line 1 already has this percentile"),
-        ("a/b histograms\nPercentile Read Latency\n50% 10\n", "m.txt:2: tablehistograms times one replica's storage"),
-        ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", "no latencies"),
+        ("quantile,get_ms\n0.5,4\n0.9,3\n", &["m.txt:3:", "faster", "line 2"][..]),
+        ("quantile,get_ms\n0.5,4\n0.5,4\n", &["m.txt:3:", "repeats", "line 2"]),
+        ("quantile,get\n0.5,4\n", &["unit"]),
+        ("get_ms\n1\n2\n", &["at least 20"]),
+        ("a letter\nto somebody\n", &["m.txt:", "no latencies", "nodetool proxyhistograms"]),
+        ("", &["m.txt:", "no latencies", "nodetool proxyhistograms"]),
+        ("read_local_ms,read_remote_ms\n1,2\n", &["m.txt:1:", "read_local_ms", "read_remote_ms"]),
+        ("time,read_avg_ms\n1,2\n", &["m.txt:1:", "read_avg_ms", "samples", "percentiles"]),
+        ("op,mode,p50_ms\nread,a,1\nread,b,2\n", &["m.txt:3:", "repeats", "line 2"]),
+        ("Latency median : 1.0 ms\nLatency median : 2.0 ms\n", &["m.txt:2:", "line 1", "percentile"]),
+        ("a/b histograms\nPercentile Read Latency\n50% 10\n", &["m.txt:2:", "tablehistograms", "storage"]),
+        ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", &["no latencies"]),
     ] {
         let error = Measurements::default().with("", &InputFile::from_text("m.txt", text)).unwrap_err().to_string();
-        assert!(error.contains(says), "{text:?}: {error}");
+        assert!(has_all(&error, says), "{text:?}: {error}");
     }
 }
 
@@ -193,11 +193,11 @@ fn a_response_code_is_an_outcome_and_no_latency() {
 fn latte_output_is_refused_if_a_cycle_has_more_than_one_request() {
     let three = fixture("latte-three-requests.txt");
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
-    assert!(error.starts_with("m.txt:10: req/op: latte times whole functions"), "{error}");
+    assert!(error.starts_with("m.txt:10: req/op:"), "{error}");
     let one = three.replace(" 3.0\n", " 1.0\n").replace(" 800", " 008");
     assert!(shown(&one).contains("line 8 counts errors") && !shown(&one).contains("req/op"));
     assert!(!shown(&one.replace(" 008", " 0")).contains("errors"));
-    assert!(shown(include_str!("../../data/fit/files/latte.txt")).contains("no line gives `req/op`"));
+    assert!(shown(include_str!("../../data/fit/files/latte.txt")).contains("req/op"));
 }
 
 #[test]

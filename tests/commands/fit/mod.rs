@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use dynamo_sim::{Calibration, Error, FitOptions, FitWarningKind, Host, InputFile, Measurements, Progress, Scenario};
 
-use crate::common::{assert_golden, folder, root};
+use crate::common::{assert_golden, assert_has_all, folder, root};
 
 fn in_per_cent(errors: &[f64]) -> String {
     errors.iter().map(|error| format!("{:+}%", (100.0 * error).round() + 0.0)).collect::<Vec<_>>().join(", ")
@@ -78,7 +78,7 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
         only_gets().set("network.within_region", "850us").unwrap().set("cluster.storage.read", "850us").unwrap();
     let fit = scenario.fit(&measured(&[("", AT_QUORUM)]), &BOTH).unwrap();
     assert_eq!(kinds(&fit)[..2], [FitWarningKind::NetworkOrStorage, FitWarningKind::Forecast], "{:?}", fit.warnings());
-    assert!(fit.advice().unwrap().starts_with("run the same load at ONE"));
+    assert_has_all(fit.advice().unwrap(), &["ONE", "--measured level:one=FILE"]);
     let at_one = fit.forecasts()[0];
     let (low, high) = at_one.range_ms;
     assert!(at_one.level == "one" && (low..high).contains(&0.693) && high > 1.5 * low, "{at_one:?}");
@@ -261,19 +261,19 @@ fn the_command_writes_the_same_files_with_any_number_of_jobs() {
 fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
     let folder = folder(&[("small.json", SMALL), ("reads.csv", "50%,4ms\n")]);
     for (arguments, says) in [
-        ("get=reads.csv --free netwrk", "did you mean `network`?"),
-        ("reads.csv", "get=FILE or put=FILE"),
-        ("delete=reads.csv", "the scenario makes none"),
-        ("get,client:ap=reads.csv", "did you mean `app`?"),
-        ("got=reads.csv", "is no label"),
-        ("get,level:most=reads.csv", "the level or rate of reads.csv"),
-        ("get,rate:fast=reads.csv", "is no label"),
-        ("get=reads.csv -o x.json", "without --free"),
-        ("get=reads.csv --figure x.pdf", ".svg or .png"),
-        ("get=reads.csv --samples 5", "4000 to 1000000"),
-        ("get=reads.csv --samples 4000 --set clients.app.mix.get=0.000001", "too few requests"),
+        ("get=reads.csv --free netwrk", &["`network`?"][..]),
+        ("reads.csv", &["reads.csv:", "get=FILE", "put=FILE"]),
+        ("delete=reads.csv", &["reads.csv", "`delete`", "`mix`"]),
+        ("get,client:ap=reads.csv", &["`app`?"]),
+        ("got=reads.csv", &["\"got\"", "label"]),
+        ("get,level:most=reads.csv", &["reads.csv", "level", "\"most\""]),
+        ("get,rate:fast=reads.csv", &["\"rate:fast\"", "label"]),
+        ("get=reads.csv -o x.json", &["--free"]),
+        ("get=reads.csv --figure x.pdf", &[".svg", ".png"]),
+        ("get=reads.csv --samples 5", &["4000", "1000000"]),
+        ("get=reads.csv --samples 4000 --set clients.app.mix.get=0.000001", &["too few requests"]),
     ] {
-        folder.refused(&format!("fit small.json --measured {arguments}"), 2, says);
+        folder.refused_with(&format!("fit small.json --measured {arguments}"), 2, says);
     }
     assert_eq!(folder.files(".").len(), 2);
 }

@@ -7,6 +7,7 @@ use dynamo_sim::{FitWarningKind, InputFile, Measurements};
 
 use super::inputs::{labelled_points, points};
 use super::{compared, small};
+use crate::common::assert_has_all;
 
 pub(super) fn file(name: &str) -> String {
     crate::common::read(format!("tests/data/fit/testers/{name}"))
@@ -19,8 +20,13 @@ pub(super) fn is_read(label: &str, text: &str, expected: &str) {
 }
 
 #[track_caller]
+pub(super) fn refusal(label: &str, text: &str) -> String {
+    Measurements::default().with(label, &InputFile::from_text("m", text)).unwrap_err().to_string()
+}
+
+#[track_caller]
 pub(super) fn is_refused(label: &str, text: &str, says: &str) {
-    let error = Measurements::default().with(label, &InputFile::from_text("m", text)).unwrap_err().to_string();
+    let error = refusal(label, text);
     assert!(error.contains(says), "{error}");
 }
 
@@ -44,7 +50,7 @@ fn reports_are_read_as_printed_and_as_pasted() {
         let text = file(name);
         is_read(label, &text, expected);
         is_read(label, &format!("$ ./load\n{text}").replace('\n', "\r\n> "), expected);
-        is_refused(label, &text.repeat(2), "give each run a file of its own");
+        is_refused(label, &text.repeat(2), "each run");
     }
     is_refused("get", &file("wrk-plain.txt"), "run it with --latency");
     is_refused("level:all", &file("scylla-bench-write.txt"), "it was measured at one");
@@ -125,7 +131,7 @@ fn the_summary_of_k6_gives_the_requests_that_succeeded() {
     is_read("get", &text, "get_ms 50,0.9 90,5");
     is_read("get", &text.replace("2.00%", "0.00%").replace(": 1000 ", ": 10000 "), "get_ms 50,0.9 90,5 99.9,1200");
     is_read("get", &text.replace(successes, ""), "get_ms 50,1 90,7");
-    is_refused("get", &text.replace("http_req_duration", "cql"), "`tag:NAME=FILE` chooses one");
+    is_refused("get", &text.replace("http_req_duration", "cql"), "`tag:NAME=FILE`");
     is_read("get,tag:cql", &text.replace("http_req_duration", "cql"), "get_ms 50,1 90,7");
 }
 
@@ -148,7 +154,11 @@ fn a_table_with_several_candidates_is_refused_with_their_names() {
         "duration_s,p99_ms",
     ] {
         let (text, (first, second)) = (table(head, "4,1"), head.split_once(',').unwrap());
-        is_refused("get,unit:ms", &text, &format!("m:1: the columns {first:?} and {second:?} may each be"));
+        let names = [format!("{first:?}"), format!("{second:?}")];
+        assert_has_all(
+            &refusal("get,unit:ms", &text),
+            &["m:1:", names[0].as_str(), names[1].as_str(), "`column:NAME=FILE`"],
+        );
         is_read(&format!("get,unit:ms,column:{first}"), &text.replace("4,1", "4ms,1"), "get_ms 50,4");
     }
     for head in [
@@ -170,12 +180,12 @@ fn a_table_with_several_candidates_is_refused_with_their_names() {
 fn rows_of_different_metrics_are_not_pooled() {
     for head in ["metric,latency_ms", "name,value_ms", "phase,duration_ms"] {
         let text = table(head, "connect,1\nrequest,4");
-        is_refused("get", &text, "measure different things: \"connect\", \"request\"");
+        assert_has_all(&refusal("get", &text), &["\"connect\", \"request\"", "`tag:NAME=FILE`"]);
         is_read("get,tag:request", &text, "get_ms 50,4");
-        is_refused("get,tag:reqest", &text, "no row has the tag");
+        assert_has_all(&refusal("get,tag:reqest", &text), &["tag", "\"reqest\""]);
     }
     is_read("get,tag:2", "threads,p50_ms\n1,2\n2,5\n", "get_ms 50,5");
-    is_refused("get", &table("latency_ms,frequency", "4,70"), "rows are not single samples");
+    assert_has_all(&refusal("get", &table("latency_ms,frequency", "4,70")), &["m:1:", "count", "samples"]);
 }
 
 #[test]

@@ -3,8 +3,9 @@
 use dynamo_sim::{InputFile, Measurements};
 
 use super::inputs::labelled_points;
-use super::testers::{file, is_read, is_refused};
+use super::testers::{file, is_read, is_refused, refusal};
 use super::{measured, small};
+use crate::common::assert_has_all;
 
 /// A report of `good` requests that succeeded and `bad` ones that timed out, with a median of 2 ms and a P99 of 9 ms.
 type Report = fn(usize, usize) -> String;
@@ -197,7 +198,8 @@ fn keys_clocks_and_think_times_are_no_rivals_of_a_latency() {
     ] {
         is_read("get", &text, "get_ms 50,4");
     }
-    is_refused("get", &rows("request_time,latency_ms", &|_, ms| format!("{},{ms}", ms + 1)), "may each be the latency");
+    let ambiguous = rows("request_time,latency_ms", &|_, ms| format!("{},{ms}", ms + 1));
+    assert_has_all(&refusal("get", &ambiguous), &["request_time", "latency_ms", "`column:NAME=FILE`"]);
 }
 
 #[test]

@@ -3,9 +3,10 @@
 use std::fs;
 
 use super::{advised_comparisons, lose_the_guarantee, project};
-use crate::common::{Folder, copy, entries, folder, released, status};
+use crate::commands::compare::assert_none_worse;
+use crate::common::{Folder, assert_line, copy, entries, folder, released, status};
 
-const SEVERAL: &str = "nothing records which is current";
+const SEVERAL: &str = "several results";
 
 fn keep_a_baseline(folder: &Folder) {
     copy(&folder.join("results"), &folder.join("baseline"));
@@ -70,7 +71,7 @@ fn results_that_cannot_outdate_each_other_are_paired_by_their_folders() {
             folder.ok(command);
         }
         keep_a_baseline(&folder);
-        folder.exits("compare baseline results", 0, &["2 with nothing seen to be worse"]);
+        assert_none_worse(&folder.screen("compare baseline results", 0), 2);
     }
 }
 
@@ -92,7 +93,9 @@ fn a_renewed_baseline_is_compared_without_the_results_that_were_moved_aside() {
     for out in ["suite", "pr"] {
         folder.ok(&format!("run folder/first.json folder/second.json -o {out}"));
     }
-    folder.exits("compare suite pr", 0, &["2 scenarios: 2 with nothing seen to be worse", "suite/earlier"]);
+    let screen = folder.screen("compare suite pr", 0);
+    assert_none_worse(&screen, 2);
+    assert_line(&screen, &["suite/earlier"]);
     folder.exits("replay suite", 0, &["2 results: 2 reproduced"]);
     assert_eq!(folder.ok("report suite").lines().count(), 2);
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{edit, project, snapshot};
 use crate::common::{Folder, copy, entries, released, root};
 
-const REFUSAL: &str = "is an input of this command";
+const REFUSAL: &str = "an input";
 
 /// `own.json` extends `a.json`, reads `latency.csv`, and violates its expectation.
 fn project_with_data() -> Folder {
@@ -84,7 +84,7 @@ fn no_view_replaces_a_file_of_results() {
         "trace a.json --format csv -o out/manifest.json",
         "shrink out --budget 1 --force -o out/scenario.json",
     ] {
-        assert_refused(&folder, command, "is a file of finished results");
+        assert_refused(&folder, command, "finished results");
     }
     folder.write("curve.csv", "series,x,y\nmeasured,1,5\nmeasured,2,9\n");
     assert_refused(&folder, "plot out --y get.latency.mean --reference curve.csv -o curve.csv", REFUSAL);

@@ -20,7 +20,7 @@ fn one_failure_under_faults_is_named_and_a_small_shift_shows_what_was_tested() {
     place.ok("sweep node.json --seeds 80 --set clients.0.count=5 -o more");
     place.exits("compare old more", 0, &["failed operations", "seed 60"]);
     place.ok("sweep node.json --seeds 80 --set cluster.read_repair=off -o off");
-    place.exits("compare old off", 1, &["in the mean of the runs"]);
+    place.exits("compare old off", 1, &["in the mean"]);
 }
 
 #[test]

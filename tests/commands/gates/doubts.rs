@@ -9,12 +9,12 @@ const DOUBTS: [(&str, &str, &str); 10] = [
     (r#"run plain.json --seeds 20 --set expect=["convergence"]"#, "raise `settle`", "--set settle=10min"),
     (
         r#"run plain.json --set settle=1min --set script=[{"at":"1s","crash":"n1"}] --set expect=["recovery.time<5min"]"#,
-        "give a fault a `for`",
+        "`for`",
         "--set script.0.for=1s",
     ),
     (
         r#"run plain.json --set settle=1min --set expect=["recovery.time<5min"]"#,
-        "add one to `script`",
+        "`script`",
         r#"--set script=[{"at":"1s","for":"1s","crash":"n1"}]"#,
     ),
     (r#"run plain.json --set expect=["delete.success>0.9"]"#, "add the operations", "--set clients.0.mix.delete=1"),

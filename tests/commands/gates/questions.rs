@@ -18,7 +18,10 @@ fn every_format_says_that_faults_were_added() {
 
 #[test]
 fn chaos_can_be_off() {
-    inputs().exits("check project/s/steady.json --seeds 1 --set chaos=off", 0, &["No run had a fault"]);
+    let check = inputs().json_output("check project/s/steady.json --seeds 1 --set chaos=off", 0);
+    assert_eq!(check["faults_added"], false);
+    assert_eq!(check["faults"]["tried"], serde_json::json!({}));
+    assert_eq!(check["faults"]["share_of_time"], 0.0);
 }
 
 #[test]

@@ -37,8 +37,8 @@ fn a_recovery_is_inconclusive_if_no_run_has_a_fault_or_none_ends() {
     let rare = r#"--seeds 3 --set chaos={"faults":["crash"],"crash":{"every":"1000h"}}"#;
     let endless = r#"--seeds 3 --set script=[{"at":"1s","crash":"n1"}]"#;
     for command in ["run", "check"] {
-        inputs().exits(&format!("{command} {RECOVERY} {rare}"), 3, &["no run had a fault"]);
-        inputs().exits(&format!("{command} {RECOVERY} {endless}"), 3, &["give a fault a `for`"]);
+        inputs().exits(&format!("{command} {RECOVERY} {rare}"), 3, &["no data", "`script`", "`chaos`"]);
+        inputs().exits(&format!("{command} {RECOVERY} {endless}"), 3, &["no data", "`for`"]);
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::exits;
+use crate::commands::compare::assert_none_worse;
 use crate::common::{Folder, copy, folder};
 
 const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
@@ -34,13 +35,13 @@ fn a_sweep_that_never_finished_is_named_and_inconclusive() {
     let journal = folder.read("old/b/sweep/journal.jsonl");
     fs::remove_dir_all(folder.join("old/b/sweep")).unwrap();
     folder.write("old/b/sweep/journal.partial", &journal);
-    let named = "not judged, since it holds an unfinished sweep";
+    let named = "an unfinished sweep";
     exits(&folder, "replay old", 3, &["? 2 results: 1 unfinished, 1 reproduced.", "old/b/sweep", named]);
     exits(&folder, "compare old new", 3, &["1 unfinished", "old/b/sweep", named]);
     exits(&folder, "compare old new --format junit", 3, &[r#"errors="1""#]);
     // A second sweep into a directory keeps the earlier results until it ends.
     folder.write("new/a/sweep/journal.partial", &journal);
-    exits(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided: a sweep has not finished", named]);
+    exits(&folder, "compare old/a/sweep new/a/sweep", 3, &["? Undecided", "not finished", named]);
     exits(&folder, "compare old/a new/a --format junit", 3, &[r#"errors="1""#]);
 }
 
@@ -70,7 +71,7 @@ fn the_runs_that_partial_results_lack_are_named() {
 fn one_side_may_lie_in_the_other() {
     let folder = suites();
     copy(&folder.join("new"), &folder.join("old/later"));
-    exits(&folder, "compare old old/later", 0, &["2 scenarios: 2 with nothing seen to be worse"]);
+    assert_none_worse(&folder.screen("compare old old/later", 0), 2);
 }
 
 #[test]

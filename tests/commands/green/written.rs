@@ -4,10 +4,12 @@ use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
 
 use super::exits;
-use crate::common::{Dice, Folder, copy, copy_of, folder};
+use crate::common::{Dice, Folder, assert_line, copy, copy_of, folder};
 
 const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],
   "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.5 } } }, "sweep": { "axes": { "r": [1, 2] } } }"#;
+
+const NO_EFFECT: &str = "no effect";
 
 fn with_base(own: &str) -> Folder {
     folder(&[("base.json", BASE), ("x.json", &format!(r#"{{ "extends": "base.json", {own} }}"#))])
@@ -15,31 +17,32 @@ fn with_base(own: &str) -> Folder {
 
 #[test]
 fn faults_after_the_load_get_their_cause_and_the_remedy() {
+    const TOO_LATE: &str = "after the load";
     let (folder, run) = (copy_of(&["verdicts"]), "run ci/scenarios/rolling.json --force");
     // The first restart is at 1 s, and the cluster needs 29 s to recover from it, but the load ends at 20 s.
-    exits(&folder, run, 0, &["! 5 of 6 faults began after the load had ended", "`roll`", r#""after_recovery""#]);
+    assert_line(&folder.screen(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
     let until_recovered = r#"--set duration={"after_recovery":"1s","at_most":"LIMIT"} --set clients.app.rate=20/s"#;
     exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "20s")), 0, &["raise `duration.at_most`"]);
     let said = exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
-    assert!(!said.contains("after the load"), "{said}");
+    assert!(!said.contains(TOO_LATE), "{said}");
 }
 
 #[test]
 fn an_axis_of_the_base_that_replaces_a_value_is_named() {
     let own = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
-    let warning = "! cluster.replication.r has no effect: the axis `r` of base.json sets it in every run";
     let folder = own(3);
-    exits(&folder, "run x.json -o out", 0, &[warning, r#""sweep": null"#]);
+    let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
+    assert_line(&folder.screen("run x.json -o out", 0), &warning);
     exits(&folder, "replay out", 0, &["Reproduced"]);
-    assert!(!exits(&own(2), "run x.json", 0, &[]).contains("has no effect"));
+    assert!(!exits(&own(2), "run x.json", 0, &[]).contains(NO_EFFECT));
 }
 
 #[test]
 fn a_range_of_seeds_in_the_base_that_replaces_a_seed_is_named() {
     let folder = with_base(r#""seed": 50"#);
-    assert!(!exits(&folder, "validate x.json", 0, &[]).contains("has no effect"));
+    assert!(!exits(&folder, "validate x.json", 0, &[]).contains(NO_EFFECT));
     folder.write("base.json", BASE.replace(r#""axes""#, r#""seeds": "1..2", "axes""#));
-    exits(&folder, "validate x.json", 0, &["seed has no effect"]);
+    assert_line(&folder.screen("validate x.json", 0), &["seed ", NO_EFFECT]);
 }
 
 #[test]
@@ -61,7 +64,7 @@ fn a_null_among_the_values_of_an_axis_is_named() {
 #[test]
 fn a_conflict_with_the_base_names_it_and_the_way_out() {
     let folder = with_base(r#""network": { "within_region": { "lognormal": { "p99": "5ms" } } }"#);
-    exits(&folder, "run x.json", 2, &[r#"`sigma` comes from base.json, and `"sigma": null` removes it"#]);
+    folder.refused_with("run x.json", 2, &["`sigma`", "base.json", r#"`"sigma": null`"#]);
     folder.write("x.json", folder.read("x.json").replace(r#""p99""#, r#""sigma": null, "p99""#));
     exits(&folder, "run x.json", 0, &[]);
 }
@@ -89,10 +92,11 @@ fn replicas_that_differ_while_hints_wait_are_inconclusive() {
 #[test]
 fn an_axis_of_version_1_replaces_the_whole_object() {
     let folder = copy_of(&["verdicts"]);
-    let notice = "in version 1, a short form replaces all of script.down.crash";
-    exits(&folder, "run restart.json -o out", 0, &[notice, "script.down.crash.nodes"]);
+    let notice = "in version 1";
+    let parts = ["sweep.axes.fault:", notice, "script.down.crash.nodes"];
+    assert_line(&folder.screen("run restart.json -o out", 0), &parts);
     exits(&folder, "replay out", 0, &["Reproduced"]);
-    exits(&folder, "run restart.json --axis w=1 --where fault=restart", 0, &[notice]);
+    assert_line(&folder.screen("run restart.json --axis w=1 --where fault=restart", 0), &parts);
     // The only replica keeps `"disk": "lost"`, so its writes are lost.
     let one = "run restart.json --set sweep=null --set expect.0.where=null";
     for command in [
@@ -100,10 +104,10 @@ fn an_axis_of_version_1_replaces_the_whole_object() {
         format!("{one} --set script.down.crash=n1"),
         format!("{one} --axis script.down.crash=n1,n2"),
     ] {
-        assert!(!exits(&folder, &command, 1, &[]).contains("in version 1"), "{command}");
+        assert!(!exits(&folder, &command, 1, &[]).contains(notice), "{command}");
     }
     folder.write("restart.json", folder.read("restart.json").replace(r#", "disk": "lost""#, ""));
-    assert!(!exits(&folder, "validate restart.json", 0, &[]).contains("in version 1"));
+    assert!(!exits(&folder, "validate restart.json", 0, &[]).contains(notice));
 }
 
 #[test]

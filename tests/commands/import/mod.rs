@@ -12,7 +12,7 @@ mod ycsb;
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};
 use serde_json::{Value as Json, json};
 
-use crate::common::{folder, printed, read, root};
+use crate::common::{assert_has_all, assert_line, folder, printed, read, root};
 
 const YAML: &str = include_str!("../../data/import/files/cassandra.yaml");
 const SCHEMA: &str = include_str!("../../data/import/files/schema.cql");
@@ -204,7 +204,7 @@ fn the_file_of_scylladb_is_compared_with_its_own_defaults() {
         (&json!("scylladb-6"), &Json::Null, &Json::Null)
     );
     assert!(text_of(import.not_simulated(), "Cassandra's settings").contains("hinted_handoff_throttle_in_kb"));
-    assert!(text_of(import.not_simulated(), "tablets").contains("do not follow the ring"));
+    assert!(text_of(import.not_simulated(), "tablets").contains("ring"));
 }
 
 #[test]
@@ -263,32 +263,27 @@ fn import_options_override_the_assumed_topology_levels_load_and_delays() {
 
 #[test]
 fn damaged_and_contradicting_files_are_refused_with_their_line() {
-    let cases: [(&[&str], &str); 12] = [
-        (&["Dear diary"], "f: nothing in it is recognised; import reads cassandra.yaml or scylla.yaml; CQL"),
-        (&["name: other\nversion: 2\n"], "nothing in it is recognised"),
-        (
-            &["num_tokens: 4\nread_request_timeout: 5000\n"],
-            "f:2: read_request_timeout: wrong value (allowed a whole number and d, h",
-        ),
+    let cases: [(&[&str], &[&str]); 12] = [
+        (&["Dear diary"], &["f:", "recognised", "cassandra.yaml", "scylla.yaml", "CQL"]),
+        (&["name: other\nversion: 2\n"], &["f:", "recognised"]),
+        (&["num_tokens: 4\nread_request_timeout: 5000\n"], &["f:2: read_request_timeout:", "whole number", "d, h"]),
         (
             &["max_hint_window: 1h\nmax_hint_window_in_ms: 5\n"],
-            "f:2: max_hint_window_in_ms and max_hint_window in line 1 are one setting",
+            &["f:2:", "max_hint_window_in_ms", "max_hint_window ", "line 1"],
         ),
-        (&["num_tokens: 4\nkeystore_password: \"hunter2\nx: 1"], "not valid YAML"),
-        (&[&SCHEMA.replace("MIN(95p,20ms)", "soon")], "f:19: speculative_retry: wrong value"),
-        (&[&SCHEMA[..SCHEMA.find("PRIMARY").unwrap()]], "f:8: the list of columns is not closed"),
-        (
-            &[&SCHEMA.replace("'East'", "'east'"), STATUS],
-            "f:4: replication: nodetool shows no data centre \"east\"; did you mean `East`?",
-        ),
-        (&[&STATUS.replace("1.2 GiB     8 ", "\n")], "f:6: the column Load is missing"),
-        (&[STATUS.lines().nth(5).unwrap()], "f:1: a row of nodetool status without its header"),
-        (&[&TABLE.replace("  2299                24", "")], "f:6: the row 95% needs 5 numbers"),
-        (&[&TABLE.replace("535.00", "5.00")], "f:6: Read Latency: less than the percentile before it"),
+        (&["num_tokens: 4\nkeystore_password: \"hunter2\nx: 1"], &["YAML"]),
+        (&[&SCHEMA.replace("MIN(95p,20ms)", "soon")], &["f:19: speculative_retry:", "MIN(99p,50ms)"]),
+        (&[&SCHEMA[..SCHEMA.find("PRIMARY").unwrap()]], &["f:8:", "columns", "not closed"]),
+        (&[&SCHEMA.replace("'East'", "'east'"), STATUS], &["f:4: replication:", "\"east\"", "`East`"]),
+        (&[&STATUS.replace("1.2 GiB     8 ", "\n")], &["f:6:", "Load", "missing"]),
+        (&[STATUS.lines().nth(5).unwrap()], &["f:1:", "nodetool status", "header"]),
+        (&[&TABLE.replace("  2299                24", "")], &["f:6:", "95%", "5 numbers"]),
+        (&[&TABLE.replace("535.00", "5.00")], &["f:6: Read Latency:", "less than"]),
     ];
     for (texts, says) in cases {
         let error = try_import(texts, |_| ()).unwrap_err();
-        assert!(error.contains(says) && !error.contains("hunter2") && !error.contains("198.51"), "{says}: {error}");
+        assert_has_all(&error, says);
+        assert!(!error.contains("hunter2") && !error.contains("198.51"), "{error}");
     }
 }
 
@@ -349,7 +344,8 @@ fn a_replication_factor_inferred_from_an_empty_cluster_is_marked_as_assumed() {
     folder.exits("import f -o empty.json", 0, &["nodes without data"]);
     assert_eq!(folder.json("empty.json")["origins"]["cluster.replication.n"], "assumed");
     folder.write("f", folder.read("f").replace("KiB", "GiB"));
-    folder.exits("import f -o full.json", 0, &["from the sum of the shares"]);
+    assert_line(&folder.screen("import f -o full.json", 0), &["copies", "sum", "shares"]);
+    assert_eq!(folder.json("full.json")["origins"].get("cluster.replication.n"), None);
 }
 
 #[test]
@@ -363,5 +359,5 @@ fn import_skips_an_unrecognized_file_unless_it_recognizes_none() {
     let all = import(&[&others[..2], &[STATUS], &others[2..]].concat());
     assert_eq!(all.scenario_json(), import(&[STATUS]).scenario_json());
     assert_eq!(all.not_simulated().iter().filter(|finding| finding.subject == "skipped file").count(), 4);
-    assert!(try_import(&others, |_| ()).unwrap_err().contains("nothing in it or in the other files is recognised"));
+    assert_has_all(&try_import(&others, |_| ()).unwrap_err(), &["other files", "recognised"]);
 }

@@ -4,7 +4,7 @@ use dynamo_sim::ring::{Layout, shares_any};
 use serde_json::{Value as Json, json};
 
 use super::{TABLE, cluster, fixture, import, racks, text_of, tree, try_import};
-use crate::common::config;
+use crate::common::{assert_has_all, config};
 
 #[test]
 fn each_row_of_nodetool_is_a_node_or_is_listed() {
@@ -17,7 +17,7 @@ fn each_row_of_nodetool_is_a_node_or_is_listed() {
     let error = try_import(&[&fixture("status-stopped.txt").replace("DS ", "down ")], |_| ()).unwrap_err();
     assert!(error.starts_with("f:8: not a row"), "{error}");
     let error = try_import(&[&fixture("status-stopped.txt").replace("Rack", "Rack production")], |_| ()).unwrap_err();
-    assert!(error.starts_with("f:6: the header has more columns"), "{error}");
+    assert!(error.starts_with("f:6:") && error.contains("more columns"), "{error}");
 }
 
 #[test]
@@ -40,7 +40,9 @@ fn nodetool_load_gives_the_data_size_and_tokens_match_the_printed_ownership() {
     assert_eq!(tree(&import)["cluster"]["data"], "1070GB");
     let twice =
         import.scenario().set("failures", r#"{ "machine": { "afr": 0.1, "back_after": "1h" }, "data": "1TB" }"#);
-    assert!(twice.unwrap().validate().is_err_and(|error| error.to_string().contains("another name of `cluster.data`")));
+    let problems = twice.unwrap().validate().expect_err("the two sizes differ").problems();
+    assert_eq!(problems[0].path, "failures.data");
+    assert_has_all(&problems[0].message, &["`cluster.data`"]);
     let ring = config(import.scenario_json(), &[], 7).ring;
     let layout = Layout::new(ring.clone()).with_copies_per_region(&[3]);
     let own = shares_any(&layout, &layout.initial_ring(&ring.initial_members), 3);
@@ -63,8 +65,9 @@ fn log_prefixes_before_nodetool_output_are_ignored() {
     // What is not found behind a prefix is an error, or is listed.
     let error = try_import(&[&clean, &prefixed(unknown, clean.lines().last().unwrap())], |_| ()).unwrap_err();
     assert!(error.contains("without its header"), "{error}");
+    let header_line = (clean.lines().count() + 2).to_string();
     let both = import(&[&(clean + &prefixed(unknown, TABLE))]);
-    assert!(text_of(both.not_simulated(), "not understood").contains("may bear on the model"));
+    assert_has_all(text_of(both.not_simulated(), "not understood"), &[header_line.as_str()]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Histories in which much has failed.
 
 use super::inputs;
+use crate::common::assert_line;
 
 #[test]
 fn a_history_whose_reads_all_failed_is_inconclusive() {
@@ -28,5 +29,5 @@ fn a_failed_write_is_blamed_only_if_no_other_had_its_value() {
     let name = "a-stale-read-is-blamed-on-a-failed-cas.txt";
     assert!(!place.exits(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
     place.write("h.txt", place.read(name).replace(":write 5", ":write 4"));
-    place.exits("history h.txt", 1, &["failed, so it must not be read"]);
+    assert_line(&place.screen("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
 }

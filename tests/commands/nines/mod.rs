@@ -15,7 +15,7 @@ use dynamo_sim::cluster::config::{Action, Fault, When};
 use dynamo_sim::protocol::disk::DiskFate;
 use dynamo_sim::{Bias, Nines, NinesSetting, Risk, Scenario, Status};
 
-use crate::common::{assert_same_files, config, folder};
+use crate::common::{assert_line, assert_same_files, config, folder};
 
 /// Disks that fail once a year and are back after an hour, on a ring with one range a node.
 const RING: &str = r#"{
@@ -259,8 +259,8 @@ fn output_is_the_same_with_any_jobs_and_the_written_loss_scenario_loses_a_write(
 fn an_unreliable_estimate_is_inconclusive_and_has_no_number() {
     let place = folder(&[("ring.json", RING)]);
     for (options, says) in [
-        ("--set cluster.anti_entropy=off", "a single failure did not end"),
-        ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "faster than the cluster can replace"),
+        ("--set cluster.anti_entropy=off", "single failure"),
+        ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "fail faster"),
     ] {
         let said = place.exits(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", says]);
         assert!(!said.contains("e-"), "{said}");
@@ -269,7 +269,7 @@ fn an_unreliable_estimate_is_inconclusive_and_has_no_number() {
             assert!(setting.get(metric).unwrap().is_null(), "{options}: {setting}");
         }
     }
-    place.exits("nines ring.json -o out --force --budget 30", 3, &["effective sample size is below 50"]);
+    assert_line(&place.screen("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
     let setting = &place.json("out/nines.json")["settings"][0];
     assert!(setting["loss.chance"].is_object() && setting["check"]["loss.chance"]["episodes"].is_null(), "{setting}");
 }

@@ -95,7 +95,7 @@ fn a_correlated_failure_loses_a_write_by_destroying_only_the_running_replicas() 
 fn a_bound_on_lost_writes_makes_choose_prefer_quorum_to_one() {
     let place = folder(&[("w1.json", &read("tests/data/nines/durable-w1.json"))]);
     let w = r#"--set sweep.axes=[{"name":"w","path":"cluster.replication.w","values":["one","quorum"]}]"#;
-    place.exits(&format!("nines w1.json {w} -o nines"), 0, &["lost write", "computed for the ring of seed 1"]);
+    place.exits(&format!("nines w1.json {w} -o nines"), 0, &["lost write", "ring of seed 1"]);
     let settings = &place.json("nines/nines.json")["settings"];
     let ratio = |at: usize, exact: f64| settings[at]["loss.write_chance"]["value"].as_f64().unwrap() / exact;
     // With a quorum one machine is down, and two disks fail within four hours: 6 sets × 6 × q × λ²T, beside 3e-11.

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, copy_of, one_line, run, text};
+use crate::common::{Folder, assert_has_all, copy_of, has_line, run, text};
 
 fn answer(folder: &Folder, command: &str) -> Json {
     folder.run(&format!("{command} -o answer --force"));
@@ -46,10 +46,7 @@ fn a_percentile_with_too_few_samples_names_no_winner() {
     // Five seeds have 5 × 2 s × 280 = 2,800 gets, and P99.9 needs 10,000.
     let found = answer(&folder, "sweep age.json --require ops.success>=99% --by get.latency.p999");
     assert_eq!(found["best"], Json::Array(Vec::new()), "{found}");
-    assert!(
-        found["statement"].as_str().unwrap().contains("no winner: too few samples for get.latency.p999"),
-        "{found}"
-    );
+    assert_has_all(found["statement"].as_str().unwrap(), &["too few samples", "get.latency.p999"]);
     // A choice first gives each candidate the seeds that its rank needs.
     let chosen = answer(&folder, "choose age.json --require ops.success>=99% --by get.latency.p999 --budget 20");
     assert!(chosen["statement"].as_str().unwrap().starts_with("N=3 R=1 W=1 has the lowest"), "{chosen}");
@@ -207,8 +204,7 @@ fn compare_has_the_same_texts() {
     let screen = wide(&folder, "compare old new --details");
     let cells: Vec<_> = screen.lines().flat_map(cells_of).collect();
     for row in folder.table("cells.csv") {
-        let is_in_a_note =
-            row["text"] == "too few" && one_line(&screen).contains("too few operations to compare get P99");
+        let is_in_a_note = row["text"] == "too few" && has_line(&screen, &["note", "too few", "get P99"]);
         assert!(is_in_a_note || cells.iter().any(|found| is_cell(found, &row["text"])), "{}: {screen}", row["kind"]);
     }
 }

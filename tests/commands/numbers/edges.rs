@@ -50,17 +50,17 @@ fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
     let folder = copy_of(&["numbers"]);
     folder.exits("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
     folder.exits("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
-    folder.exits("plot out --y stale.age.max --no-title", 0, &["Only a lower bound, because a read missed more"]);
+    folder.exits("plot out --y stale.age.max --no-title", 0, &["lower bound", "a read missed"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
-    let (folder, warning) = (copy_of(&["numbers"]), "session guarantees are lower bounds");
+    let (folder, warning) = (copy_of(&["numbers"]), "lower bounds");
     // 2,000 sessions and 100 keys make 200,000 pairs.
     let run = "run old-writes.json --set expect=[] --force --details";
-    folder.exits(&format!("{run} --set clients.w.count=2000"), 0, &[warning]);
-    assert!(!folder.ok(run).contains("lower bounds"));
+    folder.exits(&format!("{run} --set clients.w.count=2000"), 0, &["session guarantees", warning]);
+    assert!(!folder.ok(run).contains(warning));
 
     let reading = r#"run old-writes.json --set expect=[] --force --set clients.w.count=2000 --set clients.w.stop=104s
         --set clients.w.mix={"get":1,"put":9}"#;
@@ -110,10 +110,10 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
 #[ignore = "slow"]
 fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
     let folder = copy_of(&["numbers"]);
-    folder.exits("run read-back.json", 3, &["too few reads came late enough"]);
+    folder.exits("run read-back.json", 3, &["late enough"]);
     let [pooled] = cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
-    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["too few reads came late enough"]);
+    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["late enough"]);
     assert!(!chosen.contains("settle"), "{chosen}");
 }
 

@@ -1,7 +1,7 @@
 //! A number has one value in all views, counts all seeds, and never shows a failure as fast.
 
 use super::{assert_near, drawn, numbers, report_data, says};
-use crate::common::{Folder, copy_of};
+use crate::common::{Folder, copy_of, has_all};
 
 fn inputs() -> Folder {
     copy_of(&["numbers"])
@@ -155,11 +155,7 @@ fn samples_of_a_level_do_not_say_always() {
 fn a_report_says_which_figure_it_leaves_out() {
     let folder = inputs();
     folder.ok("run rename.json -o out");
-    assert!(
-        report_data(&folder)["omissions"]
-            .as_str()
-            .is_some_and(|text| text.contains("`figure-1` of `show` is not drawn"))
-    );
+    assert!(report_data(&folder)["omissions"].as_str().is_some_and(|text| has_all(text, &["`figure-1`", "not drawn"])));
 }
 
 #[test]

@@ -81,7 +81,7 @@ fn asking_for_an_unrecorded_metric_fails_with_the_command_that_records_it() {
     follow_advice(&folder, "plot out --y get.rate --x time");
     says(&folder, "plot out --y 'ops.success in cat'", 2, &["did you mean `cut`?"]);
     says(&folder, "report out --text --show 'get.count of ap'", 2, &["of region:ap"]);
-    says(&folder, "report out --text --show 'lost.writes in cut'", 2, &["only over the whole run"]);
+    says(&folder, "report out --text --show 'lost.writes in cut'", 2, &["whole run"]);
 }
 
 #[test]

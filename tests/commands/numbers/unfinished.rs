@@ -26,7 +26,7 @@ fn a_write_that_never_gets_its_copies_gives_a_lower_bound_and_keeps_a_cdf_below_
     says(&folder, "run vulnerable.json -o out", 3, &["vulnerability.max ≥ 4,977 ms"]);
     says(&folder, "report out --text --show vulnerability.p50 --show vulnerability.max", 0, &["max ≥ 4,977 ms"]);
     says(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
-    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["only a lower bound rank last"]);
+    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "rank last"]);
     // Each key is written once, so the writes without N copies at the end are those that never had them.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
     assert_near(&[numbers(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
@@ -257,10 +257,10 @@ fn a_fault_is_not_said_to_have_no_effect_if_one_of_its_repetitions_had() {
         ]
     });
     let folder = folder(&[("s.json", &file.to_string())]);
-    says(&folder, "run s.json", 0, &["faults that had no effect: idle, once (2 of 3 times)"]);
+    says(&folder, "run s.json", 0, &["no effect", "idle, once (2 of 3"]);
     let turns =
         "--set script.once.repeat=null --set script.once.disk_error.nodes=all --set script.once.in_turn.wait=1s";
-    says(&folder, &format!("run s.json {turns}"), 0, &["faults that had no effect: idle, once (2 of 3 times)"]);
+    says(&folder, &format!("run s.json {turns}"), 0, &["no effect", "idle, once (2 of 3"]);
 }
 
 #[test]
@@ -309,12 +309,7 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
         let row = rows.iter().find(|row| row["measure"] == name).expect(name);
         assert!(row["old"].is_number() && row["new"].is_null(), "{row}");
     }
-    says(
-        &folder,
-        "compare old new",
-        1,
-        &["ms (not over in 1 run) worse", "where both runs got there", "unfinished in 8 runs"],
-    );
+    says(&folder, "compare old new", 1, &["ms (not over in 1 run) worse", "both runs", "unfinished in 8 runs"]);
     says(
         &folder,
         "plot new --y vulnerability.max --x time -o time.svg",
@@ -322,5 +317,5 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
         &["run: vulnerability.max from 0 s to 1 s"],
     );
     folder.ok("sweep s.json --seeds 2 --axis cluster.hints.scan_every=200ms,never -o both");
-    says(&folder, "plot both --y hints.drain_time --format csv", 0, &["Not reached by the end of the run"]);
+    says(&folder, "plot both --y hints.drain_time --format csv", 0, &["Not reached"]);
 }

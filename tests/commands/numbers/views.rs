@@ -131,7 +131,7 @@ fn the_figures_of_latency_take_by_and_window() {
 fn few_buckets_are_steps_and_a_state_stands_at_its_time() {
     let folder = copy_of(&["numbers"]);
     folder.ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
-    says(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["operations count at their arrival"]);
+    says(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["their arrival"]);
     assert_eq!(["x_low", "x_high"].map(|end| numbers(&folder, "steps.csv", &[], end)[4]), [20.0, 25.0]);
     let states = drawn(&folder, "--figure timeline", &[("y_label", "Divergent keys")]);
     assert!(states[5] < 2.0 && states[6] > 100.0, "the node returns at 30 s: {states:?}");

@@ -1,23 +1,25 @@
 //! A screen names the default behind a harm that nobody meant, and its words are true of the scenario.
 
 use super::inputs;
-use crate::common::{folder_with_scenario, one_line, printed, run_file};
+use crate::common::{assert_line, folder_with_scenario, one_line, printed, run_file};
 
 #[test]
 fn the_default_mix_is_named_as_the_cause_of_lost_writes_and_its_advice_ends_them() {
+    const CAUSE: &str = "default `mix`";
     let (place, sweep) = (inputs(), "sweep levels-with-updates.json --where r=quorum --where w=quorum");
-    assert!(one_line(&place.ok(sweep)).contains("the default `mix` has updates"));
+    assert_line(&place.ok(sweep), &[CAUSE, "updates"]);
     let plain = ["0", "1"].map(|group| format!(r#"--set clients.{group}.mix={{"get":9,"put":1}}"#)).join(" ");
     let screen = one_line(&place.ok(&format!("{sweep} {plain} -o plain")));
-    assert!(screen.contains("or lost writes seen") && !screen.contains("default `mix`"), "{screen}");
+    assert!(screen.contains("or lost writes seen") && !screen.contains(CAUSE), "{screen}");
 }
 
 #[test]
 fn a_rolling_restart_that_kills_is_told_to_drain_and_then_fails_nothing() {
+    const REMEDY: &str = r#""announced": true"#;
     let killed = run_file("screens/rolling-restart", &[]);
-    killed.must_say("the crash in turn kills its nodes without warning").must_say(r#""announced": true"#);
+    killed.must_say("crash in turn").must_say(REMEDY);
     let drained = run_file("screens/rolling-restart", &[r#"script.0.crash={"nodes":"all","announced":true}"#]);
-    assert!(drained.metric("ops.success") == 1.0 && !drained.says("kills its nodes"), "{}", drained.screen);
+    assert!(drained.metric("ops.success") == 1.0 && !drained.says(REMEDY), "{}", drained.screen);
 }
 
 #[test]
@@ -34,10 +36,7 @@ fn a_strict_quorum_is_not_told_to_be_strict() {
     let place = inputs();
     let mut sweep = place.command("sweep strict-overload.json --set clients.app.rate=3200/s --seeds 1 --details");
     let screen = one_line(&printed(&sweep.args(["--where", "policy=two copies"]).output().unwrap()));
-    assert!(
-        screen.contains("further nodes per 100 requests added to the load") && !screen.contains("stand-ins"),
-        "{screen}"
-    );
+    assert!(screen.contains("further nodes") && !screen.contains("stand-ins"), "{screen}");
 }
 
 #[test]

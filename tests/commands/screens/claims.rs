@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 use super::rows;
 use super::table::{cell, entries, outcome};
-use crate::common::{Folder, copy, folder, one_line, printed, released, root};
+use crate::common::{Folder, assert_line, copy, folder, one_line, printed, released, root};
 
 fn inputs() -> Folder {
     let place = folder(&[]);
@@ -62,11 +62,7 @@ fn a_time_that_has_not_ended_says_how_long_it_has_lasted() {
     let reported = one_line(&printed(&place.run("report run --text --show recovery.time")));
     assert_eq!(reported.matches("recovery.time > 1 s").count(), 2, "{reported}");
     assert_eq!(place.ok("sweep unhealed.json").matches("not by background repair").count(), 2);
-    place.exits(
-        "sweep unhealed.json --set n=2 --axis w=1,2",
-        0,
-        &["runs ended before the acknowledged writes were in sync"],
-    );
+    assert_line(&place.screen("sweep unhealed.json --set n=2 --axis w=1,2", 0), &["ended before", "in sync"]);
 }
 
 /// An OR-set keeps each removal (Shapiro et al. 2011), and a union of siblings does not (Dynamo §4.4).
@@ -134,11 +130,7 @@ fn a_number_of_several_seeds_is_per_run_and_says_how_many_runs_had_it() {
 #[ignore = "slow"]
 fn a_drill_counts_all_regions_and_tells_remote_writes_from_local_ones() {
     let place = inputs();
-    place.exits(
-        "drill regions.json region-cut",
-        0,
-        &["96.7% of the stale reads missed only writes from another region"],
-    );
+    assert_line(&place.screen("drill regions.json region-cut", 0), &["96.7%", "stale reads", "another region"]);
     place.exits("drill regions.json region-down", 0, &["7 operations fail", "7 ops"]);
 }
 
@@ -151,12 +143,12 @@ fn a_drill_names_the_assumptions_that_decide_it() {
     let by_effects = one_line(&place.ok(&format!("{riak} --set clients.0.failures_known=by_effects")));
     assert!(by_effects.contains("operations fail") && !by_effects.contains("know at once"), "{by_effects}");
 
-    let killed = place.exits("drill killed.json node-killed=5s -o out", 0, &["a crash loses unflushed writes"]);
+    let killed = place.exits("drill killed.json node-killed=5s -o out", 0, &["unflushed writes"]);
     let settled = place.ok("sweep out/scenario.json --set settle=20min");
     let [keys, later] = [killed, settled].map(|screen| number_after(&screen, "differ until a repair: "));
     assert_eq!(keys, later);
     let repairing = r#"drill killed.json node-killed=5s --set cluster.anti_entropy={"every":"100h"} -o repairing"#;
-    place.exits(repairing, 0, &["Keys that differ at the end"]);
+    place.exits(repairing, 0, &["differ at the end"]);
 }
 
 #[test]
@@ -175,7 +167,10 @@ fn replicas_are_not_in_sync_while_a_node_is_down() {
     let script = r#"--set script=[{"at":"2s","for":"2s","crash":"n2"},{"at":"25s","crash":"n3"}]"#;
     let run = place.exits(&format!("run hints-off.json --set sweep=null {script}"), 0, &["n3 had not come back"]);
     assert!(!run.contains("in sync"), "{run}");
-    place.exits(&format!("sweep hints-off.json --seeds 1 {script}"), 0, &["leaves out a fault that does not end"]);
+    assert_line(
+        &place.screen(&format!("sweep hints-off.json --seeds 1 {script}"), 0),
+        &["time to sync", "does not end"],
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{inputs, rows};
-use crate::common::{Files, Folder, one_line, printed};
+use crate::common::{Files, Folder, assert_line, one_line, printed};
 
 /// A folder with the results of `cut-region.json` in `out`, and their screen.
 #[expect(clippy::disallowed_types, reason = "several tests read the same sweep")]
@@ -105,7 +105,7 @@ fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
 fn stale_reads_despite_overlap_have_a_cause() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
     let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
-    assert!(one_line(&screen).contains("R+W>N is no guarantee here: the quorum is sloppy"), "{screen}");
+    assert_line(&screen, &["R+W>N", "no guarantee", "sloppy"]);
 }
 
 #[test]

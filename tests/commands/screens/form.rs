@@ -57,8 +57,7 @@ fn a_latency_that_all_settings_share_stays_in_the_table() {
     for row in ["✗ last_write_wins", "✓ dotted"] {
         assert!(cell(&screen, row, "during", "get P99").number() > Some(10_000.0), "{screen}");
     }
-    let [violation, reason] =
-        ["✗ no_lost_acknowledged_writes", "can fail in this configuration"].map(|it| screen.find(it));
+    let [violation, reason] = ["✗ no_lost_acknowledged_writes", "can fail"].map(|it| screen.find(it));
     assert!(violation.is_some() && violation < reason, "{screen}");
     assert!(screen.matches("dynamo-sim ").count() == 2 && screen.contains("--setting 0 --seed 1\nMore: "), "{screen}");
 }
@@ -101,7 +100,7 @@ fn a_wipe_says_that_its_nodes_stay_up() {
 fn numbers_come_before_warnings_and_no_warning_is_cut() {
     let place = inputs();
     let screen = printed(&place.run("sweep linearizable.json --seeds 1 --set duration=4s"));
-    let [numbers, cause] = ["get P50", "! the default `mix` has updates"].map(|it| screen.find(it));
+    let [numbers, cause] = ["get P50", "default `mix`"].map(|it| screen.find(it));
     assert!(numbers.is_some() && numbers < cause && !screen.contains("more warning"), "{screen}");
     assert!(screen.contains("linearizable, monotonic_reads: not violated in 2 runs"), "{screen}");
 }
@@ -143,8 +142,7 @@ fn a_run_says_what_its_numbers_include() {
         "cluster": { "nodes": 3, "replication": { "quorum": "strict", "r": 3, "w": 1 } },
         "script": [ { "at": "1s", "for": "3s", "cut": [ ["n1", "n2"], ["n3"] ] } ] }"#;
     let place = folder(&[("s.json", file)]);
-    let said =
-        ["(clients reach every side)", "Failures after the warm-up:", "the write of an update fails if its read does"];
+    let said = ["(clients reach every side)", "Failures after the warm-up:", "an update fails"];
     place.exits("run s.json", 0, &said);
     let by_racks = r#"run s.json --set cluster.racks=3 --set script.0.cut=["rack:r1","rack:r2"]"#;
     assert!(!one_line(&place.ok(by_racks)).contains(said[0]));

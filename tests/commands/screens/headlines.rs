@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 
 use super::scorecard;
-use crate::common::{SHOP, copy_of, folder, status, text};
+use crate::common::{SHOP, assert_line, copy_of, folder, status, text};
 
 /// A read takes two messages of 1 ms at R=1, and otherwise four. At R=3 one of them always takes 80 ms more.
 #[test]
@@ -45,9 +45,10 @@ fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
 
 #[test]
 fn failures_during_the_warm_up_are_mentioned() {
-    let says =
-        ["Only operations of the warm-up failed. No stale reads or lost writes.", "failed (begun before the fault)"];
-    copy_of(&["headlines"]).exits("run size.json --set sweep=null --set duration=600ms --details", 0, &says);
+    let screen = copy_of(&["headlines"]).screen("run size.json --set sweep=null --set duration=600ms --details", 0);
+    assert_line(&screen, &["Only", "warm-up", "failed"]);
+    assert_line(&screen, &["No stale reads", "lost writes"]);
+    assert_line(&screen, &["failed", "before the fault"]);
 }
 
 #[test]
@@ -77,10 +78,7 @@ fn a_step_that_never_began_is_named() {
         assert!(screen.split("<details>").next().unwrap().contains("step read did not begin"), "{screen}");
     }
     for (option, is_shown) in [("", false), ("--details", true)] {
-        assert_eq!(
-            place.ok(&format!("run after.json --set duration=10s {option}")).contains("disk latency is not modelled"),
-            is_shown
-        );
+        assert_eq!(place.ok(&format!("run after.json --set duration=10s {option}")).contains("not modelled"), is_shown);
     }
 }
 

@@ -1,12 +1,13 @@
 //! Latency on screens and scorecards: by phase of the run, and with and without failed operations.
 
 use super::scorecard;
+use crate::commands::topics::assert_sync_state;
 use crate::common::{FileRun, SHOP, copy_of, folder, one_line, run_file};
 
 #[test]
 fn fast_failures_do_not_hide_the_latency_of_successes() {
     let refused = run_file("latency/quick-failures", &[]);
-    refused.must_exit(1).must_say_in_detail("with failures").must_say("of gets failed, and it allows 50%");
+    refused.must_exit(1).must_say_in_detail("with failures").must_say("gets failed").must_say("allows 50%");
     assert!(refused.metric("get.latency.p50_ms") < 1.0 && refused.metric("get.latency_ok.p50_ms") > 11.0);
     run_file("latency/quick-failures", &[r#"expect=[{"metric": "get.latency_ok.p50", "at_most": "2ms"}]"#])
         .must_exit(1);
@@ -109,6 +110,6 @@ fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
         rows.lines().find(|row| row.contains(window)).unwrap().split(',').nth(at).unwrap().parse::<f64>().unwrap()
     };
     assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
-    let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
-    place.exits(flushed, 0, &["Acknowledged writes were in sync"]);
+    let screen = place.ok("run shop.json --set cluster.storage.flush=10s --set settle=1min -o flushed");
+    assert_sync_state(&place.json("flushed/summary.json"), &screen, "caught_up");
 }

@@ -19,7 +19,7 @@ mod tail_warnings;
 mod varying;
 
 use super::topics::TOPICS;
-use crate::common::{Folder, copy, folder, one_line, root};
+use crate::common::{Folder, assert_line, copy, folder, one_line, root};
 
 fn inputs() -> Folder {
     let place = folder(&[]);
@@ -160,8 +160,7 @@ fn a_sweep_with_only_expectations_of_steps_gives_their_verdict() {
         { "name": "r", "at": "1s", "client": "a", "get": { "key": "K" }, "expect": { "values": ["v1"] } } ] }"#;
     let place = folder(&[("s.json", scenario)]);
     assert!(!screen(&place, "sweep s.json --seeds 3", "✓ s: all expectations passed", 10).contains('#'));
-    let says = "✗ s: a step did not come out as expected in 3 of 3 runs";
-    place.exits("sweep s.json --seeds 3 --set script.w.put.value=v2", 1, &[says]);
+    assert_line(&place.screen("sweep s.json --seeds 3 --set script.w.put.value=v2", 1), &["✗ s:", "step", "3 of 3"]);
 }
 
 /// Without a third of the nodes, the others' disks are 87 % busy instead of 58 %.

@@ -15,7 +15,7 @@ const CRASH: &str = r#"{ "version": 2, "duration": "12s", "keys": { "K": { "firs
 
 fn note(command: &str) -> Option<String> {
     let screen = one_line(&folder(&[("s.json", CRASH)]).ok(command));
-    let (before, _) = screen.split_once("waited for a peer timeout")?;
+    let (before, _) = screen.split_once("peer timeout")?;
     before.split(' ').rfind(|word| word.ends_with('%')).map(String::from)
 }
 

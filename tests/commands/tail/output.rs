@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::slow_disk;
-use crate::common::{one_line, run, text};
+use crate::common::{assert_line, one_line, run, text};
 
 #[test]
 fn top_row_names_the_slow_disk() {
@@ -55,8 +55,9 @@ fn failures_in_the_tail_are_reported_before_the_table() {
 #[test]
 fn sampled_run_says_that_it_has_no_breakdown() {
     let place = slow_disk();
-    assert!(place.ok("run disk.json --show tail --set sample=2 -o out").contains("sampled runs have no latencies"));
-    place.refused("plot out --y tail", 2, "sampled runs have no latencies");
+    let reason = ["sampled", "no latencies"];
+    assert_line(&place.ok("run disk.json --show tail --set sample=2 -o out"), &reason);
+    place.refused_with("plot out --y tail", 2, &reason);
 }
 
 #[test]

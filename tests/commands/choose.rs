@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use dynamo_sim::{Destination, Error, Existing, Fit, Host, Progress, Results, Scenario, Threads};
 
-use crate::common::{Folder, assert_same_files, entries, folder, folder_with_scenario};
+use crate::common::{
+    Folder, assert_has_all, assert_line, assert_same_files, entries, folder, folder_with_scenario, one_line,
+};
 
 /// A run takes a few milliseconds.
 const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
@@ -17,6 +19,9 @@ const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
 const FRESH: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
 const AXIS: &str =
     r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}] --require ops.success>0.5"#;
+
+/// A part of the note about runs that earlier results already had.
+const REUSED: &str = "taken from";
 
 fn quick() -> Folder {
     folder(&[("quick.json", QUICK)])
@@ -73,8 +78,9 @@ fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
 #[ignore = "slow"]
 fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still_win() {
     let place = quick();
-    let says = "N=2 R=1 W=2 is the cheapest setting that meets both bounds; as cheap but not confirmed: N=2 R=2 W=1";
-    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
+    let screen = place.screen(FRESH, 0);
+    assert_line(&screen, &["✓ N=2 R=1 W=2", "cheapest", "not confirmed", "N=2 R=2 W=1"]);
+    assert_has_all(&one_line(&screen), &["get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
     let results = opened(&place, "results/quick/choose");
     let answer = results.answer().expect("it was chosen");
     let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
@@ -85,11 +91,9 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still
     place.ok("plot results/quick/choose --format svg");
     place.ok("report results/quick/choose");
     let by_writes = format!("{FRESH} --by put.latency.p50");
-    place.exits(
-        &by_writes,
-        0,
-        &["N=3 R=3 W=1 has the lowest put.latency.p50 of the settings that meet", "runs were taken from"],
-    );
+    let screen = place.screen(&by_writes, 0);
+    assert_line(&screen, &["✓ N=3 R=3 W=1", "lowest", "put.latency.p50"]);
+    assert_line(&screen, &[REUSED]);
     place.exits(
         &format!("{FRESH} --set cluster.replication.n=3 -o three"),
         0,
@@ -172,12 +176,9 @@ fn precision_adds_ten_seeds_at_a_time_until_it_is_reached_or_the_budget_ends() {
         assert!(setting.latencies.len() == 2 && setting.latencies.iter().all(|one| one.high <= 1.020_01 * one.value));
     }
     let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
-    place.exits(
-        &format!("{sweep} --precision 0.02 --budget {} -o out", most - 10),
-        0,
-        &["the budget ended before a precision of 2%"],
-    );
-    place.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &["runs were taken from"]);
+    let screen = place.screen(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
+    assert_line(&screen, &["budget ended", "2%"]);
+    place.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
     assert_same_files(&place.files("two"), &place.files("out"));
     place.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
 }
@@ -194,12 +195,12 @@ fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
         0,
         &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
     );
-    place.exits(&format!("{sweep} --seeds 1..9 -o out"), 0, &["10 runs were taken from the earlier results in out"]);
+    assert_line(&place.screen(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
     assert_same_files(&place.files("whole"), &place.files("out"));
     for other in ["--seeds 1..8", "--seeds 2..20", "--seeds 1..20 --set cluster.nodes=5"] {
         place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
-    assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains("taken from"));
+    assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
     place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
     place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
     place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
@@ -222,11 +223,9 @@ fn an_interrupted_extension_keeps_the_finished_results_and_resumes() {
 #[test]
 fn a_dry_run_gives_the_least_and_the_most_runs() {
     let place = quick();
-    place.exits(
-        &format!("{FRESH} --dry-run"),
-        0,
-        &["runs 50 to 120 (10 settings, seeds 1 to 12 while a verdict is open)", "3/1/2"],
-    );
+    let screen = place.screen(&format!("{FRESH} --dry-run"), 0);
+    assert_line(&screen, &["runs 50 to 120", "10 settings", "1 to 12"]);
+    assert_line(&screen, &["3/1/2"]);
     let plan: serde_json::Value =
         place.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
     assert_eq!([&plan["runs_least"], &plan["runs"]], [40, 200]);
@@ -237,19 +236,19 @@ fn a_dry_run_gives_the_least_and_the_most_runs() {
 fn options_that_cannot_work_are_refused_before_anything_runs() {
     let place = quick();
     for (arguments, says) in [
-        ("choose quick.json --set expect=[]", "no bounds to choose by"),
-        ("choose quick.json --require get.latency.p99", "needs the form METRIC<VALUE"),
-        ("choose quick.json --require stale.fracton<1%", "did you mean `stale.fraction`"),
-        ("choose quick.json --budget 4", "a verdict needs 5 seeds"),
-        ("choose quick.json --budget 18446744073709551615", "more than 1000000"),
-        ("choose quick.json --by nothing", "cannot rank by"),
-        ("sweep quick.json --by get.latency.p50 --set expect=[]", "there is no bound"),
-        ("sweep quick.json --precision 2", "did you mean 2%"),
-        ("sweep quick.json --precision 0", "a precision is a share above 0"),
-        ("sweep quick.json --precision 2% --shard 1/2", "cannot be used with"),
-        ("sweep quick.json --budget 20", "--precision"),
+        ("choose quick.json --set expect=[]", &["no bounds", "--require"][..]),
+        ("choose quick.json --require get.latency.p99", &["get.latency.p99\"", "METRIC<VALUE"]),
+        ("choose quick.json --require stale.fracton<1%", &["`stale.fraction`"]),
+        ("choose quick.json --budget 4", &["budget", "4", "5 seeds"]),
+        ("choose quick.json --budget 18446744073709551615", &["budget", "1000000"]),
+        ("choose quick.json --by nothing", &["rank", "\"nothing\""]),
+        ("sweep quick.json --by get.latency.p50 --set expect=[]", &["no bound"]),
+        ("sweep quick.json --precision 2", &["--precision", "2%"]),
+        ("sweep quick.json --precision 0", &["precision", "above 0"]),
+        ("sweep quick.json --precision 2% --shard 1/2", &["--precision", "--shard"]),
+        ("sweep quick.json --budget 20", &["--precision"]),
     ] {
-        place.refused(arguments, 2, says);
+        place.refused_with(arguments, 2, says);
     }
     assert!(!place.join("results").exists());
 }

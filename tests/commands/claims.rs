@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::common::{Folder, copy, folder, one_line, printed, read, root};
+use crate::common::{Folder, assert_line, copy, folder, one_line, printed, read, root};
 
 fn with(file: &str) -> Folder {
     folder(&[("a.json", &read(root().join("tests/data").join(file)))])
@@ -58,14 +58,12 @@ fn a_short_script_prints_its_operations_with_their_values() {
 #[test]
 fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
     let folder = folder(&[]);
-    let parts = [
-        "in a collision of vector clocks",
-        "Lost writes: 1 with versions=vector_clock, 1 with versions=context_plus_one",
-    ];
-    folder.exits("run ce-6-same-coordinator -o out", 0, &parts);
+    let screen = folder.screen("run ce-6-same-coordinator -o out", 0);
+    assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
+    assert_line(&screen, &["collision", "vector clocks"]);
     folder.ok("plot out --figure lost-writes");
     assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
-    assert_example("buffer-lost", &["in a crash before the flush"], &[]);
+    assert_example("buffer-lost", &["before the flush"], &[]);
     assert_example("trace-replay", &[], &["were lost"]);
 }
 

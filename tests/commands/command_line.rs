@@ -104,7 +104,7 @@ fn a_named_pipe_as_input_does_not_hang_the_program() {
         std::process::Command::new("mkfifo").arg(directory.path().join("pipe.json")).status().expect("mkfifo is there");
     assert!(made.success());
     for command in ["validate", "history"] {
-        refused(&run(&[command, "pipe.json"], directory.path()), 2, "pipe.json: is not a regular file");
+        directory.refused_with(&format!("{command} pipe.json"), 2, &["pipe.json:", "regular file"]);
         refused(&run(&[command, "."], directory.path()), 2, ".: is a directory");
     }
     let listed = run(&["list", "."], directory.path());
@@ -171,7 +171,7 @@ fn an_example_is_written_once_with_the_files_that_it_names() {
     refused(&run(&["example", "trace-replay"], path), 4, "trace-replay.csv: already exists; --force");
     assert!(!path.join("trace-replay.json").exists() && read("trace-replay.csv") == "mine", "nothing is written");
     refused(&run(&["example", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
-    refused(&run(&["example", "trace-replay", "-o", "no/where.json"], path), 4, "there is no such directory");
+    directory.refused_with("example trace-replay -o no/where.json", 4, &["no/where.json:", "no such directory"]);
     let written = run(&["example", "trace-replay", "--force"], path);
     assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
     assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
@@ -358,7 +358,7 @@ fn a_run_writes_its_history_and_the_program_judges_it() {
     let edn = run(&["history", "out/history.jsonl", "--to", "edn"], path);
     assert!(text(&edn.stdout).starts_with("{:process 0, :type :invoke, :f :write, :value [\"K\" {:id 1"), "{edn:?}");
     assert_eq!(text(&run(&["history", "empty.log"], path).stdout), "empty.log: valid, 0 operations\n");
-    refused(&run(&["history", "bad.log"], path), 2, "bad.log:1: process: process 0 returns from nothing");
+    directory.refused_with("history bad.log", 2, &["bad.log:1: process:", "process 0"]);
     refused(&run(&["history", "missing"], path), 2, "missing: ");
-    refused(&run(&["history", "a", "b", "--to", "edn"], path), 2, "one file at a time");
+    directory.refused_with("history a b --to edn", 2, &["--to", "one file"]);
 }

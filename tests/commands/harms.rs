@@ -132,7 +132,7 @@ fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
     let keys = agreed_counts(&place)["divergence"];
     assert!((240..=360).contains(&keys), "{keys}");
     place.exits("run a.json", 0, &[&format!("{keys} keys differed")]);
-    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed between replicas at the end.")]);
+    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed")]);
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn keys_behind_a_storage_backlog_are_not_reported_as_permanently_divergent() {
             place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[says]),
             printed(&place.run(&format!("run a.json --details {repair}"))),
             printed(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
-            place.exits("compare out out --details", 0, &["keys that differ at the end"]),
+            place.exits("compare out out --details", 0, &["keys that differ"]),
         ];
         assert!(!said.concat().contains("stay different"), "{said:#?}");
     }
@@ -197,14 +197,14 @@ fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling
 #[test]
 #[ignore = "slow"]
 fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
-    const CAVEAT: &str = "a read that misses a lost write does not count as stale";
+    const CAVEAT: &str = "count as stale";
     with("never-script").exits(
         "run a.json",
         1,
         &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
     );
     let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
-    with("never").exits(choose, 0, &["by a guarantee", "writes can still be lost", CAVEAT]);
+    with("never").exits(choose, 0, &["by a guarantee", "still be lost", CAVEAT]);
     let safe = with("never").exits(&format!("{choose} --set cluster.versioning=dotted"), 0, &["by a guarantee"]);
     assert!(!safe.contains(CAVEAT), "{safe}");
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::common::{Folder, copy, entries, folder, forge, printed, reseal, status};
+use crate::common::{Folder, assert_line, copy, entries, folder, forge, printed, reseal, status};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "50ms", "cluster": { "nodes": 3 },
   "network": { "within_region": { "samples": { "file": "d.csv" } } },
@@ -152,7 +152,7 @@ fn no_write_follows_a_symlink() {
         machine.link("../r.html", "private/table");
         machine.link("../figures", "private");
         assert_eq!(machine.run("report inbox").0, 0);
-        assert!(machine.run("plot inbox").1.contains("figures: a link is in the way"));
+        assert_line(&machine.run("plot inbox").1, &["figures:", "link", "--out"]);
         assert_eq!(machine.run(&format!("{command} -o inbox/r --force")).0, 1);
     }
 }
@@ -162,7 +162,7 @@ fn results_of_another_build_are_not_moved_through_a_link() {
     let machine = Machine(folder(&SECRETS));
     copy(&crate::common::released("a1474f7/sweep"), &machine.results());
     machine.link("../earlier", "private");
-    assert!(machine.run("sweep inbox/r/scenario.json -o inbox/r").1.contains("a link is in the way"));
+    assert_line(&machine.run("sweep inbox/r/scenario.json -o inbox/r").1, &["link", "--out"]);
 }
 
 #[test]

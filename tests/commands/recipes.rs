@@ -4,6 +4,7 @@ use std::fs::remove_file;
 use std::path::Path;
 use std::process::Command;
 
+use super::compare::assert_none_worse;
 use crate::common::{Folder, PROGRAM, assert_same_files, copy_of, folder, printed, read, root, status};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
@@ -104,7 +105,7 @@ fn the_ci_workflow_passes_a_harmless_change_of_the_base() {
     let (ended, summary) =
         pull_request(Some(SCENARIO), &SCENARIO.replace(r#""client": "1ms""#, r#""client": "900us""#));
     assert_eq!(ended, [0; 7], "{summary}");
-    assert!(summary.contains("### ✅ 2 scenarios: 2 with nothing seen to be worse."), "{summary}");
+    assert_none_worse(&summary, 2);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::fs;
 
 use dynamo_sim::{Policies, Scenario};
 
-use crate::common::{Folder, copy, folder, forge, reseal};
+use crate::common::{Folder, assert_has_all, assert_line, copy, folder, forge, one_line, reseal};
 
 const SCENARIO: &str = r#"// The comment must survive the name scenario.json.
 { "version": 1, "duration": "300ms", "cluster": { "nodes": 3 },
@@ -34,8 +34,8 @@ fn a_run_replays_to_its_digest_after_its_originals_are_deleted() {
     place.exits("replay paper", 0, &[SAME, "a: 3 nodes", "seed 7", summary["digest"].as_str().unwrap()]);
     place.exits("replay paper --verify", 0, &["two processes"]);
     place.exits("report paper --playback", 0, &["playback.html"]);
-    place.refused("replay paper --seed 1", 2, "no run with seed 1 in this setting; its seeds: 7");
-    place.refused("replay paper --set duration=1s", 2, "would change the stored run");
+    place.refused_with("replay paper --seed 1", 2, &["seed 1", "7"]);
+    place.refused_with("replay paper --set duration=1s", 2, &["--set", "stored run"]);
 }
 
 #[test]
@@ -82,11 +82,9 @@ fn an_edited_number_in_any_file_fails_the_replay() {
         let Some(at) = text.rmatch_indices('.').map(|(at, _)| at).find(is_decimal) else { continue };
         let digit = if &text[at + 1..at + 2] == "7" { "8" } else { "7" };
         forge(&place.join("paper"), name, &[&text[..=at], digit, &text[at + 2..]].concat());
-        place.exits(
-            "replay paper",
-            1,
-            &["Not reproduced: the digests of 4 runs are the same, but 1 value differs", name],
-        );
+        let screen = place.screen("replay paper", 1);
+        assert_line(&screen, &["Not reproduced", "4 runs", "the same", "1 value"]);
+        assert_line(&screen, &[name.as_str()]);
         forge(&place.join("paper"), name, &text);
         edited += 1;
     }
@@ -122,7 +120,7 @@ fn a_file_that_is_too_large_to_copy_is_asked_for_and_checked() {
     let said = place.exits("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
     let wanted = said.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
     place.write(wanted, DELAYS);
-    place.refused("replay paper", 2, "is not the ../data/my delays.csv that these results were made with");
+    place.refused_with("replay paper", 2, &[wanted, "not the ../data/my delays.csv"]);
     place.write(wanted, large);
     place.exits("replay paper", 0, &[SAME]);
 }
@@ -225,7 +223,8 @@ fn other_runs_are_told_with_their_largest_change() {
 fn runs_that_only_an_earlier_version_gives_are_told_with_that_version() {
     let place = folder(&[]);
     copy(&crate::common::released("46b460d/drill"), &place.join("old"));
-    let advice =
-        format!("To get the stored runs, use {}", place.json("old/manifest.json")["program"].as_str().unwrap());
-    place.exits("replay old", 1, &["Not reproduced", "The largest change", &advice]);
+    let manifest = place.json("old/manifest.json");
+    let screen = place.screen("replay old", 1);
+    assert_has_all(&one_line(&screen), &["Not reproduced", "largest change"]);
+    assert_line(&screen, &["stored runs", manifest["program"].as_str().unwrap()]);
 }

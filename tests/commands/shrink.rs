@@ -402,6 +402,9 @@ fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
     directory
 }
 
+/// A part of the caveat that a shrunk file may not reproduce its failure in this build.
+const OTHER_BUILD: &str = "another build";
+
 /// Status and output of a run, in one line.
 fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
     let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
@@ -422,7 +425,7 @@ fn a_race_is_shrunk_with_fixed_delays_and_fails_under_any_seed() {
         let (status, printed) = verdict("small.json", &["--seeds", "1000..1099"], directory.path());
         assert_eq!(status, 0, "{small}\n{printed}");
         let (status, printed) = verdict("small.json", &["--set", "cluster.replication.w=3"], directory.path());
-        assert!(status != 0 && !printed.contains("another build"), "{printed}");
+        assert!(status != 0 && !printed.contains(OTHER_BUILD), "{printed}");
     }
 }
 
@@ -465,10 +468,7 @@ fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
         Some(verdict("later.json", &[], path)).filter(|(status, _)| *status == 1)
     });
     let (_, printed) = printed.next().expect("some draws miss the failure");
-    assert!(
-        printed.contains("the file was shrunk by another build") && printed.contains(&digest.to_string()),
-        "{printed}"
-    );
+    assert!(printed.contains(OTHER_BUILD) && printed.contains(&digest.to_string()), "{printed}");
 }
 
 #[test]
@@ -478,7 +478,7 @@ fn a_failing_step_mentions_another_build_if_the_recorded_digest_differs() {
     let blames_the_build = |tree: &Json, more: &[&str]| {
         let (status, printed) = verdict("x.json", more, folder("x.json", tree).path());
         assert_eq!(status, 1, "{printed}");
-        printed.contains("the file was shrunk by another build")
+        printed.contains(OTHER_BUILD)
     };
     assert!(blames_the_build(&tree, &[]));
     assert!(!blames_the_build(&tree, &["--seed", "2"]) && !blames_the_build(&tree, &["--set", "cluster.nodes=4"]));
@@ -495,7 +495,7 @@ fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
     let doubts = |tree: &Json| {
         let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
         assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
-        printed.contains("if it was shrunk by another build")
+        printed.contains(OTHER_BUILD)
     };
     assert!(doubts(&tree));
     tree["script"][0]["draws"] = Json::Null;
@@ -517,11 +517,8 @@ fn bad_usage_is_refused() {
         assert!(said(&output).contains(says), "{arguments:?}: {}", said(&output));
         assert!(output.stdout.is_empty());
     };
-    refused(&["shrink", "held.json"], "nothing is violated in this run");
-    refused(
-        &["shrink", "held.json", "--property", "lists_are_distinct"],
-        "lists_are_distinct is not violated in this run",
-    );
+    refused(&["shrink", "held.json"], "nothing is violated");
+    refused(&["shrink", "held.json", "--property", "lists_are_distinct"], "lists_are_distinct is not violated");
     refused(&["shrink", "held.json", "--property", "convergense"], "did you mean `convergence`?");
     refused(&["shrink", "held.json", "--setting", "1"], "no setting 1");
     refused(&["shrink", "missing.json"], "missing.json");

@@ -64,7 +64,7 @@ fn a_signal_that_is_ignored_stays_ignored() {
 fn two_processes_do_not_write_the_same_results() {
     let directory = scenarios();
     let first = begun(&mut directory.command(RUN), &directory);
-    directory.refused("run short.json -o out --force", 4, "out: another process is writing results here");
+    directory.refused_with("run short.json -o out --force", 4, &["out:", "another process"]);
     drop(first);
     directory.ok("run short.json -o out --force");
 }

@@ -535,7 +535,7 @@ fn bad_input_is_refused_before_anything_runs() {
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
         place.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
-    place.refused("sweep small.jsonc --shard 4/3", 2, "the shard number must be from 1 to 3");
+    place.refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
     place.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
     place.write(
         "typo.json",

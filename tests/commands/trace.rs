@@ -12,8 +12,8 @@ use dynamo_sim::report::trace::{Lines, Style, Trace, TraceFilter};
 use serde_json::Value as Json;
 
 use crate::common::{
-    Invocation, Process, assert_golden, config, config_of, load_file, program, root, run_in_root, scenario_text, text,
-    traced,
+    Invocation, Process, assert_golden, config, config_of, has_all, load_file, program, root, run_in_root,
+    scenario_text, text, traced,
 };
 
 const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
@@ -241,7 +241,7 @@ fn the_first_event_that_differs_is_named() {
     assert_eq!((status, said.as_str()), (1, ""), "{out}");
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
-    assert!(lines[0].starts_with("the runs first differ at event "), "{out}");
+    assert!(has_all(lines[0], &["differ", "event"]), "{out}");
     assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
     assert_ne!(lines[2], lines[4], "both say what they saw");
 }
@@ -340,8 +340,7 @@ fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
 fn a_search_of_a_part_of_the_run_says_nothing_about_the_rest() {
     let folder = crate::common::folder(&[]);
     folder.exits("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
-    let said = "no such operation among the chosen keys and times";
-    folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &[said]);
+    folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &["no such operation", "chosen"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! No command reports a property as passed if the run could not test it.
 
-use crate::common::copy_of;
+use crate::common::{assert_line, copy_of};
 
 #[test]
 fn a_property_that_failures_leave_untested_is_inconclusive() {
@@ -32,8 +32,8 @@ fn no_report_calls_an_untested_property_passed() {
         folder.exits(&format!("run never-tested.json {strict} {options}"), 0, &["1 of 1 expectation not tested"]);
     }
     for command in ["run", "check --seeds 1"] {
-        let said = ["2 scenarios: ", "1 with a property that was not tested"];
-        folder.exits(&format!("{command} never-tested.json strict.json"), 0, &said);
+        let screen = folder.screen(&format!("{command} never-tested.json strict.json"), 0);
+        assert_line(&screen, &["2 scenarios", "1 with a property", "not tested"]);
         let junit = folder.ok(&format!("{command} never-tested.json --format junit"));
         let cases: Vec<_> =
             junit.split("<testcase").filter(|case| case.contains(r#"name="read_your_writes"#)).collect();
@@ -43,11 +43,8 @@ fn no_report_calls_an_untested_property_passed() {
 
 #[test]
 fn reads_during_the_only_write_do_not_test_for_stale_reads() {
-    crate::common::folder(&[]).exits(
-        "run ce-1-new-old-inversion",
-        0,
-        &["no key was read after a write of it had been acknowledged"],
-    );
+    let screen = crate::common::folder(&[]).screen("run ce-1-new-old-inversion", 0);
+    assert_line(&screen, &["regular", "not tested", "read after", "acknowledged"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::common::{Folder, assert_same_files, folder, has_line, printed, read, status, text};
+use crate::common::{Folder, assert_same_files, folder, printed, read, status, text};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 const SUITE: &str = "run a.json b.json c.json -o out -j 1 --format json --max-memory 150MB";
@@ -70,7 +70,7 @@ fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
         let mut shell = std::process::Command::new("sh");
         let output = shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(folder.path()).output().unwrap();
         let said = text(&output.stderr);
-        assert!(status(&output) == 2 && has_line(&said, &["390 MiB", "`ulimit`"]), "{said}");
+        assert!(status(&output) == 2 && crate::common::has_line(&said, &["390 MiB", "`ulimit`"]), "{said}");
         let xml = text(&output.stdout);
         assert_eq!(["<testsuite ", "<error "].map(|element| xml.matches(element).count()), [report, 1], "{xml}");
     }

@@ -1,10 +1,10 @@
 //! The journal of a sweep has one line per finished run, so that an interrupted sweep can resume and shards can be
 //! merged.
 //!
-//! The first line records where the runs came from, and names the values of the other lines. A line truncated by a
+//! The first line records the provenance of the runs and names the values in the other lines. A line truncated by a
 //! crash has no newline and is dropped. Each line ends with a checksum of itself and the previous checksum, which
-//! detects changed bytes and missing, duplicated or moved lines. Numbers are read back bit for bit, so files made from
-//! a journal equal those made from the runs directly. Every released format can be read.
+//! detects changed bytes and missing, duplicated or moved lines. Numbers round-trip bit for bit, so files built from
+//! a journal equal those built directly from the runs. Every released format can be read.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -64,15 +64,15 @@ impl Checksum {
         Checksum(hash.digest())
     }
 
-    /// Appends the trailer with the next checksum to `content`, a JSON object without its closing brace, and advances the
-    /// chain.
+    /// Appends the trailer with the next checksum to `content`, a JSON object without its closing brace, and advances
+    /// the chain.
     fn line(&mut self, mut content: Vec<u8>) -> Vec<u8> {
         *self = self.chained(&content);
         content.extend(format!(",\"xxh3\":\"{:016x}\"}}\n", self.0).bytes());
         content
     }
 
-    /// Whether `line` has the checksum that must follow this one. If so, advances the chain.
+    /// Returns whether `line` has the next checksum in the chain, and advances the chain if so.
     fn verify_next(&mut self, line: &[u8]) -> bool {
         let content = &line[..line.len().saturating_sub(TRAILER_LEN)];
         let mut checksum = *self;
@@ -83,9 +83,9 @@ impl Checksum {
         true
     }
 
-    /// The checksum in the last bytes of a line.
-    fn read(end: &[u8]) -> Option<Checksum> {
-        let digits = std::str::from_utf8(end).ok()?.strip_prefix(r#","xxh3":""#)?.strip_suffix("\"}\n")?;
+    /// Parses the checksum in a line's trailer.
+    fn read(trailer: &[u8]) -> Option<Checksum> {
+        let digits = std::str::from_utf8(trailer).ok()?.strip_prefix(r#","xxh3":""#)?.strip_suffix("\"}\n")?;
         u64::from_str_radix(digits, 16).ok().map(Checksum)
     }
 }
@@ -106,52 +106,60 @@ pub struct Lines {
     /// The offset at which the last complete line ends.
     whole: u64,
     checksum: Checksum,
-    /// The first line as it is stored.
+    /// The raw first line.
     first: Vec<u8>,
     build: Build,
     damaged_line: Option<usize>,
 }
 
 impl Lines {
-    fn new(provenance: &Provenance, first: Vec<u8>) -> Lines {
+    fn new(provenance: &Provenance, header_line: Vec<u8>) -> Lines {
         let header = provenance.header.clone();
         let build = provenance.build();
-        let whole = first.len() as u64;
-        Lines { header, runs: Vec::new(), whole, checksum: Checksum::default(), first, build, damaged_line: None }
+        let end_offset = header_line.len() as u64;
+        Lines {
+            header,
+            runs: Vec::new(),
+            whole: end_offset,
+            checksum: Checksum::default(),
+            first: header_line,
+            build,
+            damaged_line: None,
+        }
     }
 
-    /// The number of the line, from 1, at which [`Damage::Drop`] has ended the reading.
+    /// Returns the 1-based number of the line at which [`DamagePolicy::Truncate`] stopped reading.
     pub(crate) fn damaged_line(&self) -> Option<usize> {
         self.damaged_line
     }
 }
 
-/// What happens at a damaged line.
+/// How to handle a damaged line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Damage {
-    /// The journal is refused.
+    /// Reject the whole journal.
     Refuse,
-    /// The line and all that follow are dropped.
+    /// Drop the line and all that follow.
     Drop,
 }
 
 /// Reads the header of a journal.
 ///
 /// # Errors
-/// The file cannot be read or is not a journal.
+/// Fails if the file cannot be read or is not a journal.
 pub fn header(path: &Path) -> Result<Header, String> {
     Ok(provenance(path)?.header)
 }
 
-/// Reads where the runs of a journal came from.
+/// Reads the provenance of a journal's runs.
 ///
 /// # Errors
-/// The file cannot be read or is not a journal.
+/// Fails if the file cannot be read or is not a journal.
 pub(crate) fn provenance(path: &Path) -> Result<Provenance, StoredError> {
     Ok(open(path)?.ok_or_else(|| Cause::NoJournal.at(path))?.head.provenance)
 }
 
-/// A journal whose first line was read.
+/// A journal reader positioned after the first line.
 struct Opened {
     reader: BufReader<File>,
     first: Vec<u8>,
@@ -165,7 +173,7 @@ fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
     Ok((reader, line))
 }
 
-/// Opens a journal; `None` if not even its first line is whole.
+/// Opens a journal, or returns `None` if its first line is incomplete.
 fn open(path: &Path) -> Result<Option<Opened>, StoredError> {
     let (reader, first) = first_line(path).map_err(system(path))?;
     if (first.len() as u64) < HEAD_LEN_MAX && !first.ends_with(b"\n") {
@@ -176,31 +184,31 @@ fn open(path: &Path) -> Result<Option<Opened>, StoredError> {
     Ok(Some(Opened { reader, first, head }))
 }
 
-/// Whether the first line contains zero bytes, which a machine crash leaves where a page never reached the disk.
+/// Returns whether the first line contains zero bytes, which a machine crash leaves where a page never reached disk.
 pub(super) fn has_zeroed_header(path: &Path) -> bool {
     first_line(path).is_ok_and(|(_, line)| line.contains(&0))
 }
 
-/// Reads a journal and passes each run to `each`, with the offset of its line. `None` if even the first line is
-/// incomplete. `differs` says why its runs are not the wanted ones. `each` returns false for a run that it has already.
+/// Reads a journal and passes each run and its offset to `on_record`, which returns false for a duplicate. `differs`
+/// rejects the journal by returning a reason. Returns `None` if the first line is incomplete.
 ///
 /// # Errors
-/// The file cannot be read, or a line is damaged.
+/// Fails if the file cannot be read or is rejected, or if a line is damaged or duplicated.
 pub(crate) fn read_with(
     path: &Path,
     differs: impl FnOnce(&Provenance) -> Option<String>,
     damage: Damage,
     codec: &mut Codec,
-    mut each: impl FnMut(Record, u64) -> bool,
+    mut on_record: impl FnMut(Record, u64) -> bool,
 ) -> Result<Option<Lines>, StoredError> {
     let Some(Opened { mut reader, mut first, head: Head { provenance, schema } }) = open(path)? else {
         return Ok(None);
     };
-    if let Some(why) = differs(&provenance) {
-        return Err(Cause::OtherRuns(why).at(path));
+    if let Some(reason) = differs(&provenance) {
+        return Err(Cause::OtherRuns(reason).at(path));
     }
     let has_checksums = schema.format != Format::One;
-    // Line ends are restored only in finished journals, since one that may be continued must have its original bytes.
+    // Restore line endings only in finished journals, since a resumable one must have its original bytes.
     let is_finished = !path.to_string_lossy().ends_with(untrusted::PARTIAL);
     let stripped_bytes = if is_finished { restore_line(&mut first) } else { 0 };
     let mut lines = Lines::new(&provenance, first);
@@ -217,11 +225,11 @@ pub(crate) fn read_with(
         if is_finished {
             restore_line(&mut line);
         }
-        let number = lines.runs.len() + 2;
+        let line_number = lines.runs.len() + 2;
         if !line.ends_with(b"\n") {
             // A truncated last line is normal for a killed sweep, but zero bytes may hide many lost runs.
             if damage == Damage::Drop && line.contains(&0) {
-                lines.damaged_line = Some(number);
+                lines.damaged_line = Some(line_number);
             }
             return Ok(Some(lines));
         }
@@ -230,14 +238,14 @@ pub(crate) fn read_with(
         let record = if is_intact { codec.decode(&line, &layout) } else { None };
         let Some(record) = record else {
             return match damage {
-                Damage::Refuse => Err(Cause::DamagedLine.at_line(path, number as u64)),
-                Damage::Drop => Ok(Some(Lines { damaged_line: Some(number), ..lines })),
+                Damage::Refuse => Err(Cause::DamagedLine.at_line(path, line_number as u64)),
+                Damage::Drop => Ok(Some(Lines { damaged_line: Some(line_number), ..lines })),
             };
         };
         let setting = record.kept.setting;
         let seed = record.kept.seed;
-        if !each(record, lines.whole) {
-            return Err(Cause::DuplicateRun.at_line(path, number as u64));
+        if !on_record(record, lines.whole) {
+            return Err(Cause::DuplicateRun.at_line(path, line_number as u64));
         }
         lines.runs.push((setting, seed, lines.whole, length));
         lines.whole += length as u64;
@@ -245,7 +253,7 @@ pub(crate) fn read_with(
     }
 }
 
-/// Whether `path` is, or may be, a journal with runs. Such a file is never overwritten without being asked to.
+/// Returns whether `path` is, or may be, a journal with runs. Such a file is overwritten only on request.
 pub fn has_runs(path: &Path) -> bool {
     if !path.is_file() {
         return path.exists();
@@ -254,10 +262,10 @@ pub fn has_runs(path: &Path) -> bool {
     !first_line(path).is_ok_and(|(mut reader, _)| matches!(reader.fill_buf(), Ok([])))
 }
 
-/// Writes a whole journal from the texts of its runs.
+/// Writes a complete journal from encoded runs.
 ///
 /// # Errors
-/// A text cannot be read, or the output cannot be written.
+/// Fails if an encoded run cannot be read or the output cannot be written.
 pub(crate) fn write(
     out: &mut dyn Write,
     runs: &Provenance,
@@ -272,7 +280,7 @@ pub(crate) fn write(
     })
 }
 
-/// A journal that is written to.
+/// A journal that is open for appending.
 #[derive(Debug)]
 pub struct Journal {
     path: PathBuf,
@@ -284,7 +292,7 @@ impl Journal {
     /// Creates an empty journal that does not record data files.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn begin(path: &Path, header: &Header) -> Result<Journal, OutputError> {
         Journal::create(path, &Head { provenance: header.clone().into(), schema: Schema::current(None) })
     }
@@ -292,7 +300,7 @@ impl Journal {
     /// Creates an empty journal for the runs that `codec` encodes.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub(crate) fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
         Journal::create(path, &Head { provenance: runs.clone(), schema: codec.current.schema.clone() })
     }
@@ -309,19 +317,19 @@ impl Journal {
     /// Reopens a journal that was read, to append after its last complete line.
     ///
     /// # Errors
-    /// Another build wrote the journal, or the file cannot be written.
+    /// Fails if another build wrote the journal, or if the file cannot be written.
     pub fn go_on(path: &Path, lines: Lines) -> Result<Journal, OutputError> {
         if lines.build != Build::current() {
             let reason = format!("it was written by {}, and this is {}", lines.build, Build::current());
             return Err(OutputError { path: path.to_path_buf(), reason });
         }
         let mut journal = Journal::opened(path, files::reopen(path), lines)?;
-        let cut = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
-        cut.map_err(|error| journal.failed(error))?;
+        let truncated = journal.file.set_len(journal.lines.whole).and_then(|()| journal.file.seek(SeekFrom::End(0)));
+        truncated.map_err(|error| journal.failed(error))?;
         Ok(journal)
     }
 
-    /// The index of all lines that were read or written so far.
+    /// Returns the index of all lines read or written so far.
     pub(crate) fn lines(&self) -> &Lines {
         &self.lines
     }
@@ -345,19 +353,19 @@ impl Journal {
     /// Appends a run, given its text from [`Codec::encode`]. Returns the offset of its line.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub(crate) fn append(&mut self, setting: u32, seed: u64, text: &str) -> Result<u64, OutputError> {
-        let at = self.lines.whole;
+        let offset = self.lines.whole;
         self.write(text.strip_suffix('}').expect("a run is an object").into())?;
-        self.lines.runs.push((setting, seed, at, (self.lines.whole - at) as usize));
-        Ok(at)
+        self.lines.runs.push((setting, seed, offset, (self.lines.whole - offset) as usize));
+        Ok(offset)
     }
 
     /// Writes the journal sorted by setting and seed, so that its bytes do not depend on the order in which the runs
     /// finished.
     ///
     /// # Errors
-    /// Reading or writing fails, or a line is damaged.
+    /// Fails on an I/O error or a damaged line.
     pub fn sorted(&self, out: &mut dyn Write) -> std::io::Result<()> {
         let mut runs = self.lines.runs.clone();
         sort::ascending(&mut runs);
@@ -366,13 +374,13 @@ impl Journal {
         let mut checksum = Checksum::default();
         let first = &self.lines.first;
         out.write_all(&checksum.line(first[..first.len() - TRAILER_LEN].to_vec()))?;
-        for (_, _, at, length) in runs {
+        for (_, _, offset, length) in runs {
             let mut bytes = vec![0; TRAILER_LEN + length];
-            file.seek(SeekFrom::Start(at - TRAILER_LEN as u64))?;
+            file.seek(SeekFrom::Start(offset - TRAILER_LEN as u64))?;
             file.read_exact(&mut bytes)?;
             let (before, line) = bytes.split_at(TRAILER_LEN);
             if !Checksum::read(before).is_some_and(|mut before| before.verify_next(line)) {
-                return Err(Cause::DamagedAt { byte: at }.at(&self.path).into());
+                return Err(Cause::DamagedAt { byte: offset }.at(&self.path).into());
             }
             out.write_all(&checksum.line(line[..length - TRAILER_LEN].to_vec()))?;
         }
@@ -392,10 +400,10 @@ mod tests {
         for seed in [3, 1, 2] {
             journal.append(0, seed, &format!("{{\"seed\":{seed}}}")).expect("it can be written");
         }
-        let whole = std::fs::read_to_string(&path).expect("it is there");
+        let original = std::fs::read_to_string(&path).expect("it is there");
         assert!(journal.sorted(&mut std::io::sink()).is_ok());
         for seed in 1..=3 {
-            let damaged = whole.replace(&format!("\"seed\":{seed}"), "\"seed\":4");
+            let damaged = original.replace(&format!("\"seed\":{seed}"), "\"seed\":4");
             std::fs::write(&path, damaged).expect("it can be written");
             let error = journal.sorted(&mut std::io::sink()).expect_err("a digit has changed").to_string();
             assert!(error.ends_with("is damaged"), "{error}");

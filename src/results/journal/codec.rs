@@ -37,7 +37,7 @@ struct Vocabulary {
     windows: Vec<Metric>,
 }
 
-/// The numbers of a stored run, with those that this build has no metric for.
+/// A stored run's metrics, including those unknown to this build.
 #[derive(Debug)]
 pub(super) struct StoredRow {
     pub row: Row,
@@ -68,7 +68,7 @@ pub struct Codec {
     pub(super) current: Arc<Layout>,
     /// The layout of the journal that was opened last, cached because the shards of a sweep share it.
     last: Arc<Layout>,
-    /// The names that were met and that this build has no metric for.
+    /// The column names seen so far that this build has no metric for.
     unknown: BTreeSet<String>,
     unknown_in_windows: BTreeSet<String>,
     pub(crate) checks: Arc<Checks>,
@@ -79,7 +79,7 @@ pub struct Codec {
 }
 
 impl Codec {
-    /// A codec for the runs of this campaign.
+    /// Creates a codec for the runs of `campaign`.
     pub(crate) fn for_campaign(campaign: &Campaign) -> Codec {
         Codec::with_checks(Arc::clone(&campaign.checks), campaign.loaded.settings.len(), campaign.seeds)
     }
@@ -99,18 +99,18 @@ impl Codec {
         }
     }
 
-    /// The layout of a journal with this schema.
+    /// Returns the layout for `schema`, reusing the cached one if it matches.
     pub(super) fn layout(&self, schema: Schema) -> Arc<Layout> {
         if self.last.schema == schema { Arc::clone(&self.last) } else { Arc::new(Layout::new(schema)) }
     }
 
-    /// Returns the layout for `schema`, and remembers it for the journal whose runs are about to be read.
+    /// Returns the layout for `schema`, and caches it for the journal about to be read.
     pub(super) fn open(&mut self, schema: Schema) -> Arc<Layout> {
         self.last = self.layout(schema);
         Arc::clone(&self.last)
     }
 
-    /// Narrows `"all"` in the expectations to the properties that the build which wrote the last journal may have checked.
+    /// Narrows `"all"` in the expectations to the properties that the last journal's build may have checked.
     pub(in crate::results) fn assert_only_what_was_checked(&self, campaign: &mut Campaign) {
         for expectation in &mut campaign.expectations {
             if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
@@ -122,23 +122,23 @@ impl Codec {
         campaign.renew_requirements();
     }
 
-    /// A property that the campaign needs, and that the runs of the last journal did not check.
+    /// Returns a property that the campaign needs but the last journal's runs did not check.
     pub(in crate::results) fn unchecked_property(&self) -> Option<Property> {
         self.checks.properties.iter().copied().find(|property| !self.last.may_have(*property))
     }
 
-    /// The properties in the last journal that this build does not know.
+    /// Returns the properties in the last journal that this build does not know.
     pub(in crate::results) fn unknown_properties(&self) -> Vec<String> {
         let names = self.last.schema.findings.iter().flatten();
         names.filter(|name| Property::from_name(name).is_none()).cloned().collect()
     }
 
-    /// The columns of the runs read so far that this build has no metric for.
+    /// Returns the columns read so far that this build has no metric for.
     pub(in crate::results) fn unknown_columns(&self) -> Vec<String> {
         self.unknown.iter().cloned().collect()
     }
 
-    /// The per-window columns of the runs read so far that this build has no metric for.
+    /// Returns the per-window columns read so far that this build has no metric for.
     pub(in crate::results) fn unknown_window_columns(&self) -> Vec<String> {
         self.unknown_in_windows.iter().cloned().collect()
     }
@@ -154,24 +154,27 @@ impl Codec {
         line.put("digest", json!(format!("{:032x}", kept.digest)));
         line.put("broken_step", json!(kept.broken_step));
         line.put("failed", json!(kept.failed));
-        line.put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.write_value(*value))));
+        line.put("answers", packed(&|packer| kept.answers.iter().for_each(|value| packer.write_value(*value))));
         line.put("facts", kept.facts.iter().map(facts::encode).collect());
         line.put("findings", kept.findings.iter().map(finding).collect());
 
         if !row.columns.is_empty() {
-            line.put("columns", packed(&|to| to.write_values(&vocabulary.all, &row.columns)));
+            line.put("columns", packed(&|packer| packer.write_values(&vocabulary.all, &row.columns)));
         }
         let windows = row
             .windows
             .iter()
-            .map(|(name, values)| json!([name, packed(&|to| to.write_values(&vocabulary.windows, values))]));
+            .map(|(name, values)| json!([name, packed(&|packer| packer.write_values(&vocabulary.windows, values))]));
         line.put("windows", windows.collect());
-        if let Some(share) = row.unavailability {
-            line.put("unavailability", packed(&|to| to.write_value(MetricValue::Number(share))));
+        if let Some(fraction) = row.unavailability {
+            line.put("unavailability", packed(&|packer| packer.write_value(MetricValue::Number(fraction))));
         }
 
-        line.put("latency", packed(&|to| distributions.latency.iter().for_each(|latency| pack_latency(to, latency))));
-        line.put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)));
+        line.put(
+            "latency",
+            packed(&|packer| distributions.latency.iter().for_each(|latency| pack_latency(packer, latency))),
+        );
+        line.put("fresh", packed(&|packer| pack_freshness(packer, &distributions.freshness)));
         line.put("pools", distributions.pools.iter().map(encode_pool).collect());
 
         line.put("tail", super::tail::encode(&distributions.tail));
@@ -193,15 +196,15 @@ impl Codec {
     }
 
     fn encode_part(&self, (part, values): &(OperationSubset, Values)) -> Json {
-        json!([part.window, part.clients, packed(&|to| to.write_values(&self.vocabulary.all, values))])
+        json!([part.window, part.clients, packed(&|packer| packer.write_values(&self.vocabulary.all, values))])
     }
 
-    /// Decodes a run that `encode` encoded; `None` if it is not a run of this campaign.
+    /// Decodes a line that `encode` produced, or returns `None` if it is not a run of this campaign.
     pub(crate) fn decode_own(&mut self, text: &[u8]) -> Option<Record> {
         self.decode(text, &Arc::clone(&self.current))
     }
 
-    /// The run in a line of a journal with this layout.
+    /// Decodes a line of a journal with the given layout.
     pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
         let mut record = None;
         with_parsed_json(text, &mut |json| record = self.record_of(json, layout));
@@ -248,17 +251,17 @@ impl Codec {
 
     /// Decodes a finding. Its reason must be a `&'static str`, so each of the few distinct reasons is leaked once.
     fn finding(&mut self, json: &Json, format: Format) -> Option<Finding> {
-        let (is_held, because, violations, example) = match format {
+        let (is_held, reason, violations, example) = match format {
             Format::One => (json == "held", &json["open"], &json["violations"], &json["example"]),
             _ => (json == 0, json, &json[0], &json[1]),
         };
         if is_held {
             return Some(Finding::Held);
         }
-        if let Some(because) = because.as_str() {
-            let known = self.reasons.get(because).copied().unwrap_or_else(|| String::from(because).leak());
-            self.reasons.insert(known);
-            return Some(Finding::NotJudged(known));
+        if let Some(reason) = reason.as_str() {
+            let interned = self.reasons.get(reason).copied().unwrap_or_else(|| String::from(reason).leak());
+            self.reasons.insert(interned);
+            return Some(Finding::NotJudged(interned));
         }
         Some(Finding::Violated { violations: violations.as_u64()?, example: example.as_str()?.to_string() })
     }
@@ -268,7 +271,7 @@ fn finding(finding: &Finding) -> Json {
     match finding {
         Finding::Held => json!(0),
         Finding::Violated { violations, example } => json!([violations, example]),
-        Finding::NotJudged(because) => json!(because),
+        Finding::NotJudged(reason) => json!(reason),
     }
 }
 
@@ -282,7 +285,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         |window: &Json| Some((window[0].as_str()?.to_string(), layout.window_columns.unpack(window[1].as_str()?)?));
     let unavailability = match json["unavailability"].as_str() {
         None => None,
-        Some(share) => Some(Unpacker::new(share).read_value()?.number()?),
+        Some(fraction) => Some(Unpacker::new(fraction).read_value()?.number()?),
     };
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
@@ -308,7 +311,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     Some(stored)
 }
 
-/// The row with its parts, further numbers and series.
+/// Decodes a row together with its subsets, additional metrics and series.
 pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     let mut row = row_of(json, layout)?.row;
     row.parts =
@@ -338,19 +341,19 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
 }
 
 fn decode_part(layout: &Layout, json: &Json) -> Option<(OperationSubset, Values)> {
-    let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
+    let [window, clients] = [0, 1].map(|index| json[index].as_str().map(String::from));
     let (values, _) = layout.columns.unpack(json[2].as_str()?)?;
     Some((OperationSubset { window, clients }, values))
 }
 
-/// Reads pairs of a name and packed values. It skips the names that this build does not know.
+/// Decodes pairs of a query name and packed values, skipping names that this build does not know.
 fn named<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(Query, T)>> {
     let known =
         pairs.as_array().into_iter().flatten().filter_map(|pair| Some((pair[0].as_str()?.parse().ok()?, &pair[1])));
     known.map(|(query, packed)| Some((query, unpack(packed.as_str()?)?))).collect()
 }
 
-/// Decodes the latencies in a line whose row has already been decoded as `row`.
+/// Decodes the latencies of a line whose `row` has already been decoded.
 pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Distributions> {
     if layout.schema.format == Format::One {
         return format1::distributions(json);
@@ -387,23 +390,24 @@ fn packed(pack: &dyn Fn(&mut Packer)) -> Json {
 }
 
 fn encode_answer((query, value): &(Query, MetricValue)) -> Json {
-    json!([query.to_string(), packed(&|to| to.write_value(*value))])
+    json!([query.to_string(), packed(&|packer| packer.write_value(*value))])
 }
 
 fn encode_series(series: &RunSeries) -> Json {
     let RunSeries { bucket_ns, until_ns, faults, values } = series;
-    let values = values.iter().map(|(query, points)| json!([query.to_string(), packed(&|to| pack_series(to, points))]));
+    let values =
+        values.iter().map(|(query, points)| json!([query.to_string(), packed(&|packer| pack_series(packer, points))]));
     json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)])
 }
 
 fn encode_pool((population, pool): (&Population, &Pool)) -> Json {
-    let successes = packed(&|to| pack_latency(to, (&(population.class().index(), 0), &pool.ok)));
+    let successes = packed(&|packer| pack_latency(packer, (&(population.class().index(), 0), &pool.ok)));
     json!([population.window, population.client, population.from_sent, pool.failed, successes])
 }
 
 fn decode_pool(json: &Json) -> Option<(Population, Pool)> {
     let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
-    let [window, client] = [0, 1].map(|at| json[at].as_str().map(String::from));
+    let [window, client] = [0, 1].map(|index| json[index].as_str().map(String::from));
     let population = Population {
         window,
         client,
@@ -428,9 +432,9 @@ mod tests {
     use crate::measure::tally::DurationStats;
 
     fn extreme_distributions() -> Distributions {
-        let mut spread = DurationStats::<11>::default();
+        let mut stats = DurationStats::<11>::default();
         for ns in [1, 2_000, 2_000, 5_000_000_000, u64::MAX] {
-            spread.record(ns);
+            stats.record(ns);
         }
         let mut freshness = Freshness::default();
         freshness.record(Span(70), SimTime::ZERO, true);
@@ -439,19 +443,19 @@ mod tests {
         }
         freshness.tried(Threshold::From(Span(1_234_567)), 3);
         freshness.tried(Threshold::Never, 2);
-        let of_ann = Population {
+        let ann_puts = Population {
             client: Some("ann".into()),
             from_sent: true,
             ..Population::for_all_clients(MetricOp::Put, Some("down"))
         };
         let pools = [
-            (of_ann, Pool { ok: SparseHistogram::of(&spread), failed: 0 }),
+            (ann_puts, Pool { ok: SparseHistogram::of(&stats), failed: 0 }),
             (
                 Population::for_all_clients(MetricOp::Get, Some("down")),
                 Pool { ok: SparseHistogram::default(), failed: 3 },
             ),
         ];
-        let (latency, pools) = ([((1, 0), SparseHistogram::of(&spread))].into(), pools.into());
+        let (latency, pools) = ([((1, 0), SparseHistogram::of(&stats))].into(), pools.into());
         Distributions { latency, freshness, pools, ..Distributions::default() }
     }
 
@@ -472,10 +476,10 @@ mod tests {
             (Fact::ForBound(query("put.count")), FactValue::Absent),
             (Fact::Reads(query("fresh_at(52.15ms)")), FactValue::Reads(12)),
         ];
-        let asked = facts.iter().map(|(fact, _)| fact.clone()).collect();
+        let requested_facts = facts.iter().map(|(fact, _)| fact.clone()).collect();
         let checks = Arc::new(Checks {
             queries: queries.map(query).into(),
-            facts: asked,
+            facts: requested_facts,
             properties: properties.into(),
             ..Checks::default()
         });
@@ -518,37 +522,40 @@ mod tests {
     #[test]
     fn a_run_reads_back_to_the_last_bit() {
         let record = extreme_record();
-        let plan = Codec::with_checks(Arc::clone(&record.kept.checks), 3, (5, 5));
-        let line = plan.encode(&record);
+        let codec = Codec::with_checks(Arc::clone(&record.kept.checks), 3, (5, 5));
+        let line = codec.encode(&record);
         let read = |line: &str, codec: &Codec| codec.clone().decode_own(line.as_bytes());
-        let again = read(&line, &plan).expect("it is a run of this plan");
-        assert_eq!((&again.kept, &again.row), (&record.kept, &record.row));
+        let decoded = read(&line, &codec).expect("it is a run of this plan");
+        assert_eq!((&decoded.kept, &decoded.row), (&record.kept, &record.row));
         let bits = |record: &Record| -> Vec<Option<u64>> {
             record.row.columns.iter().map(|(_, value)| value.number().map(f64::to_bits)).collect()
         };
-        assert_eq!(bits(&again), bits(&record), "zero keeps its sign, too");
-        assert_eq!(again.distributions.latency, record.distributions.latency);
-        assert_eq!(again.distributions.pools, record.distributions.pools);
-        assert!(again.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
-        assert_eq!(plan.encode(&again), line);
+        assert_eq!(bits(&decoded), bits(&record), "zero keeps its sign, too");
+        assert_eq!(decoded.distributions.latency, record.distributions.latency);
+        assert_eq!(decoded.distributions.pools, record.distributions.pools);
+        assert!(decoded.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
+        assert_eq!(codec.encode(&decoded), line);
         let failed = Record::failed(RunSummary::failed(
             2,
             5,
-            &plan.checks,
+            &codec.checks,
             "attempt to add with overflow (node/get.rs:7)".into(),
         ));
-        let again = read(&plan.encode(&failed), &plan).expect("it is a run of this plan");
-        assert_eq!((again.kept, again.row), (failed.kept, failed.row), "a run that failed is one, too");
+        let decoded = read(&codec.encode(&failed), &codec).expect("it is a run of this plan");
+        assert_eq!((decoded.kept, decoded.row), (failed.kept, failed.row), "a run that failed is one, too");
         // Runs outside the plan are rejected: another setting, another seed, other checks.
-        assert!(read(&line, &Codec { settings: 2, ..plan.clone() }).is_none());
-        assert!(read(&line, &Codec { seeds: (1, 4), ..plan.clone() }).is_none());
+        assert!(read(&line, &Codec { settings: 2, ..codec.clone() }).is_none());
+        assert!(read(&line, &Codec { seeds: (1, 4), ..codec.clone() }).is_none());
         assert!(read(&line, &Codec::with_checks(Arc::default(), 3, (5, 5))).is_none());
         // Half a line, or a line of something else.
-        assert!(read(&line[..line.len() / 2], &plan).is_none() && read("{}\n", &plan).is_none());
+        assert!(read(&line[..line.len() / 2], &codec).is_none() && read("{}\n", &codec).is_none());
         // Damaged numbers are detected, and are never used as indices.
         for (field, damage) in [("columns", "!"), ("answers", "!"), ("latency", "zzzzzzzz"), ("fresh", "zzzzzzzz")] {
-            let (whole, damaged) = (format!("\"{field}\":\""), format!("\"{field}\":\"{damage}"));
-            assert!(line.contains(&whole) && read(&line.replacen(&whole, &damaged, 1), &plan).is_none(), "{field}");
+            let (original, damaged) = (format!("\"{field}\":\""), format!("\"{field}\":\"{damage}"));
+            assert!(
+                line.contains(&original) && read(&line.replacen(&original, &damaged, 1), &codec).is_none(),
+                "{field}"
+            );
         }
     }
 }

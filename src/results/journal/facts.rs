@@ -1,4 +1,4 @@
-//! The value of a fact in a line of a journal. The first line says which fact it is of.
+//! Encodes the value of a fact in a journal line. The journal's first line names the facts.
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use serde_json::{Value as Json, json};
@@ -9,7 +9,7 @@ use crate::campaign::runs::late_writes::LateWrite;
 use crate::check::opportunities::Opportunities;
 use crate::measure::MetricValue;
 
-/// The values that are stored as words.
+/// The values that are stored as keywords.
 const WORDS: [(FactValue, &str); 7] = [
     (FactValue::Absent, "absent"),
     (FactValue::NotStored, "not_stored"),
@@ -22,7 +22,7 @@ const WORDS: [(FactValue, &str); 7] = [
 
 pub(super) fn encode(value: &FactValue) -> Json {
     match *value {
-        FactValue::Opportunities(had) => had.to_bits().into(),
+        FactValue::Opportunities(opportunities) => opportunities.to_bits().into(),
         FactValue::Backlog(Backlog::Grew(requests)) => packed_value(MetricValue::Number(requests)),
         FactValue::IsRough(is_rough) => is_rough.into(),
         FactValue::ForBound(value) => packed_value(value),
@@ -33,14 +33,14 @@ pub(super) fn encode(value: &FactValue) -> Json {
     }
 }
 
-/// Packing keeps every bit of a float, and the list tells the packed text from a word.
+/// Packs a value to keep every bit of a float, and wraps it in an array to distinguish it from a keyword.
 fn packed_value(value: MetricValue) -> Json {
     let mut packer = Packer::default();
     packer.write_value(value);
     json!([packer.finish()])
 }
 
-/// `None` if it is no value of that fact.
+/// Returns `None` if `json` is not a valid value for `fact`.
 pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
     let packed = || Unpacker::new(json[0].as_str()?).read_value();
     Some(match fact {

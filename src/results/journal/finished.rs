@@ -1,4 +1,4 @@
-//! The numbers in the journal of a finished sweep. Reading them needs neither its scenario nor its data files.
+//! Reads metrics from the journal of a finished sweep, without needing its scenario or data files.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, Record, Row};
 use crate::results::error::{Cause, StoredError};
 
-/// A journal whose hash the caller has checked. Its runs stay packed until they are asked for.
+/// A journal whose hash the caller has verified. Runs are decoded on demand.
 pub(crate) struct FinishedJournal<'a> {
     path: PathBuf,
     layout: Layout,
@@ -28,20 +28,20 @@ impl<'a> FinishedJournal<'a> {
     pub fn new(path: &Path, bytes: &'a [u8]) -> Result<FinishedJournal<'a>, StoredError> {
         let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
         let head = Head::parse(&parsed(lines.next().unwrap_or_default())).map_err(|cause| cause.at_line(path, 1))?;
-        let lines = lines.zip(2..).map(|(line, number)| {
+        let lines = lines.zip(2..).map(|(line, line_number)| {
             let json = parsed(line);
             let run = json["setting"].as_u64().zip(json["seed"].as_u64());
-            Ok((run.ok_or_else(|| Cause::DamagedLine.at_line(path, number))?, (line, number)))
+            Ok((run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?, (line, line_number)))
         });
         let lines = lines.collect::<Result<_, StoredError>>()?;
         Ok(FinishedJournal { path: path.into(), layout: Layout::new(head.schema), lines })
     }
 
-    /// The numbers and latencies of a run.
+    /// Decodes the metrics and latencies of one run.
     pub fn run(&self, setting: usize, seed: u64) -> Result<(Row, Distributions), StoredError> {
-        let (line, number) =
+        let (line, line_number) =
             self.lines.get(&(setting as u64, seed)).ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))?;
-        numbers(&parsed(line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, *number))
+        numbers(&parsed(line), &self.layout).ok_or_else(|| Cause::DamagedLine.at_line(&self.path, *line_number))
     }
 }
 
@@ -50,7 +50,7 @@ fn numbers(json: &Json, layout: &Layout) -> Option<(Row, Distributions)> {
     latencies_of(json, layout, &row).map(|latencies| (row, latencies))
 }
 
-/// Passes the setting, the seed, the numbers and the latencies of each run. Only one line is in memory at a time.
+/// Calls `visit` with each run's setting, seed, metrics and latencies. Holds only one line in memory at a time.
 pub(in crate::results) fn each_run(
     path: &Path,
     journal: impl std::io::BufRead,
@@ -58,16 +58,16 @@ pub(in crate::results) fn each_run(
 ) -> Result<(), StoredError> {
     let (head, lines) = head_and_runs(path, journal)?;
     let layout = Layout::new(head.schema);
-    for (json, number) in lines.zip(2..) {
+    for (json, line_number) in lines.zip(2..) {
         let json = json?;
         let run = json["setting"].as_u64().zip(json["seed"].as_u64()).zip(numbers(&json, &layout));
-        let ((setting, seed), (row, latencies)) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, number))?;
+        let ((setting, seed), (row, latencies)) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?;
         visit(setting as usize, seed, row, latencies);
     }
     Ok(())
 }
 
-/// Passes each run with its whole row, decoded for the campaign of `codec`.
+/// Calls `visit` with each run and its full row, decoded for the campaign of `codec`.
 pub(in crate::results) fn each_record<E: From<StoredError>>(
     path: &Path,
     journal: impl std::io::BufRead,
@@ -76,10 +76,10 @@ pub(in crate::results) fn each_record<E: From<StoredError>>(
 ) -> Result<(), E> {
     let (head, lines) = head_and_runs(path, journal)?;
     let layout = codec.open(head.schema);
-    for (json, number) in lines.zip(2..) {
+    for (json, line_number) in lines.zip(2..) {
         let json = json?;
         let run = codec.record_of(&json, &layout).zip(whole_row_of(&json, &layout));
-        let (record, row) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, number))?;
+        let (record, row) = run.ok_or_else(|| Cause::DamagedLine.at_line(path, line_number))?;
         visit(Record { row, ..record }, codec)?;
     }
     Ok(())

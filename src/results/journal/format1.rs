@@ -1,4 +1,4 @@
-//! Reads the lines of format 1, which name their metrics and spell out their numbers.
+//! Decodes journal lines in format 1, which name their metrics and store numbers as plain text.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ pub(super) fn row(json: &Json, layout: &Layout) -> Option<StoredRow> {
     }
     let unavailability = match &json["unavailability"] {
         Json::Null => None,
-        share => value(share)?.number(),
+        fraction => value(fraction)?.number(),
     };
     Some(StoredRow::new(values(&json["columns"], layout)?, windows, unavailability))
 }
@@ -49,7 +49,7 @@ pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {
     json["answers"].as_array()?.iter().map(value).collect()
 }
 
-/// The format records whether the expectation of a step was violated, but not the step.
+/// Returns a placeholder name, since format 1 records that a step's expectation was violated but not which step.
 pub(super) fn broken_step(json: &Json) -> Option<String> {
     (json["broken_step"] == true).then(|| "(not recorded)".into())
 }
@@ -59,7 +59,8 @@ pub(super) fn distributions(json: &Json) -> Option<Distributions> {
     Some(Distributions { latency: latency?, freshness: freshness(json)?, ..Distributions::default() })
 }
 
-/// A flat list of numbers in groups of `N`. The last of each group is a count, and all counts are of one run.
+/// Splits a flat list into groups of `N` numbers. Each group ends with a count, and the total must be plausible for
+/// one run.
 fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
     let numbers: Vec<u64> = json.as_array()?.iter().map(Json::as_u64).collect::<Option<_>>()?;
     let (groups, []) = numbers.as_chunks::<N>() else { return None };
@@ -72,13 +73,13 @@ fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
 fn latency(json: &Json) -> Option<((usize, usize), SparseHistogram)> {
     let kind = json["kind"].as_u64()? as usize;
     let outcome = json["outcome"].as_u64()? as usize;
-    let cell = |[greatest, count]: [u64; 2]| (Histogram::<11>::cell(greatest.min(LARGEST)), count);
+    let cell = |[upper_bound, count]: [u64; 2]| (Histogram::<11>::cell(upper_bound.min(LARGEST)), count);
     let cells: Vec<(usize, u64)> = groups(&json["cells"])?.into_iter().map(cell).collect();
     let max = json["max"].as_u64()?;
     let min = Histogram::<11>::least(cells.first()?.0).min(max);
     let count = cells.iter().map(|(_, count)| count).sum();
-    let is_sound = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.is_sorted_by(|a, b| a.0 < b.0);
-    is_sound.then_some(((kind, outcome), SparseHistogram { cells, count, min, max }))
+    let is_valid = kind < MetricOp::ALL.len() && outcome < OUTCOMES && cells.is_sorted_by(|a, b| a.0 < b.0);
+    is_valid.then_some(((kind, outcome), SparseHistogram { cells, count, min, max }))
 }
 
 fn freshness(json: &Json) -> Option<Freshness> {

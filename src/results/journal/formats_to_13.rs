@@ -1,4 +1,4 @@
-//! Reads the facts of journals up to format 13, which stored them among the answers, each under a made-up query.
+//! Decodes the facts in journals up to format 13, which stored them among the answers under synthetic queries.
 
 #![allow(deprecated, reason = "it reads a released format")]
 
@@ -16,7 +16,7 @@ pub(super) fn is_fact(stored: &Query) -> bool {
     carried_by(stored).is_some()
 }
 
-/// The stored values in the order of `checks`; `None` if they cannot be those of this journal.
+/// Returns the stored values in the order of `checks`, or `None` if they do not fit this journal's schema.
 pub(super) fn answers_and_facts(
     layout: &Layout,
     checks: &Checks,
@@ -27,8 +27,8 @@ pub(super) fn answers_and_facts(
     if layout.schema.answers.is_none() && stored.len() == checks.queries.len() {
         return Some((stored, vec![FactValue::NotStored; checks.facts.len()]));
     }
-    let all = BTreeSet::from_iter(checks.queries.iter().cloned().chain(checks.facts.iter().map(stored_carrier)));
-    let values = BTreeMap::from_iter(all.iter().zip(layout.answers(&all, stored, row)?));
+    let queries = BTreeSet::from_iter(checks.queries.iter().cloned().chain(checks.facts.iter().map(stored_carrier)));
+    let values = BTreeMap::from_iter(queries.iter().zip(layout.answers(&queries, stored, row)?));
     let fact = |fact: &Fact| from_answer(fact, values[&stored_carrier(fact)]);
     Some((checks.queries.iter().map(|query| values[query]).collect(), checks.facts.iter().map(fact).collect()))
 }

@@ -1,4 +1,4 @@
-//! The first line of a journal: its format, where its runs came from, and the names of the values in the other lines.
+//! The first line of a journal: its format, the provenance of its runs, and the names of the values in later lines.
 
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
@@ -13,56 +13,56 @@ use crate::results::error::Cause;
 use crate::results::manifest::SamplingRule;
 use crate::results::provenance::{DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, printable};
 
-/// The released formats. A format also fixes how distributions are stored: the cells of the histograms, and the numbers
-/// of operations and outcomes.
+/// The released journal formats. A format also fixes how distributions are stored: the histogram cells, and the
+/// numbering of operations and outcomes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Format {
     /// Lines name their metrics and have no checksum.
     One = 1,
-    /// Lines are packed and have a checksum. The metrics are known by a hash of their names only.
+    /// Lines are packed and have a checksum. The metrics are identified only by a hash of their names.
     Five = 5,
     /// Lines as in format 5. The first line has all names, the build and the data files.
     Six = 6,
-    /// Lines also have the latencies of windows and groups, and a fault that outlasted the load.
+    /// Adds the latencies of windows and groups, and any fault that outlasted the load.
     Seven = 7,
-    /// Lines may also have the timeline of their run by region.
+    /// Adds an optional timeline by region.
     Eight = 8,
-    /// The timeline also has the notices of the run, and the stale reads of writes from other regions.
+    /// Adds the run's notices, and stale reads of writes from other regions, to the timeline.
     Nine = 9,
-    /// Lines also have each group of clients, multi-gets, and the kinds of notices.
+    /// Adds each client group, multi-gets and notice kinds.
     Ten = 10,
-    /// Lines also have the client-visible metrics of each window, group and region.
+    /// Adds the client-visible metrics of each window, group and region.
     Eleven = 11,
-    /// Lines also have counts and more windows for each group and region, explicitly requested numbers, and series.
+    /// Adds counts and more windows for each group and region, explicitly requested metrics, and series.
     Twelve = 12,
-    /// Lines also have what pools their numbers over runs: weights, requested histograms, and the failures in series.
+    /// Adds the data for pooling metrics over runs: weights, requested histograms, and failures in series.
     Thirteen = 13,
-    /// The facts of a run are stored under their own names, and so are the faults that had no effect.
+    /// Stores a run's facts and ineffective faults under their own names.
     Fourteen = 14,
     /// Histograms hold times beyond 4,000 s.
     Fifteen = 15,
-    /// Lines also say how long the times had lasted that had not ended.
+    /// Adds the elapsed time of durations that had not ended.
     Sixteen = 16,
-    /// Lines may also have a latency breakdown, and the subjects of notices.
+    /// Adds an optional latency breakdown, and notice subjects.
     Seventeen = 17,
 }
 
-/// The names of the values in the lines of a journal, in the order in which they are stored.
+/// The names of the values in a journal's lines, in storage order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Schema {
     pub format: Format,
     pub columns: Vec<String>,
     pub window_columns: Vec<String>,
-    /// The numbers that expectations asked for; `None` if the journal does not name them.
+    /// The queries that expectations use; `None` if the journal does not name them.
     pub answers: Option<Vec<String>>,
-    /// What verdicts need beside these numbers; `None` if the journal does not name it.
+    /// The other facts that verdicts need; `None` if the journal does not name them.
     pub facts: Option<Vec<String>>,
-    /// The properties that expectations asked for; `None` if the journal does not name them.
+    /// The properties that expectations use; `None` if the journal does not name them.
     pub findings: Option<Vec<String>>,
 }
 
 impl Schema {
-    /// The schema that this build writes. Names the answers, facts and findings if `checks` is given.
+    /// Returns the schema that this build writes. It names the answers, facts and findings if `checks` is given.
     pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
             format: Format::Seventeen,
@@ -74,7 +74,7 @@ impl Schema {
         }
     }
 
-    /// The schema of a format whose first line does not name its values.
+    /// Creates the schema of a format whose first line does not name its values.
     fn unnamed(format: Format, columns: &str, window_columns: &str) -> Schema {
         Schema {
             format,
@@ -86,12 +86,12 @@ impl Schema {
         }
     }
 
-    /// The hash by which format 5 names its metrics.
+    /// Returns the hash by which format 5 identifies its metrics.
     fn hash(&self) -> String {
         format!("{:016x}", xxh3_64([&self.columns[..], &self.window_columns].concat().join(" ").as_bytes()))
     }
 
-    /// All properties of the release that wrote a journal without names, in its order.
+    /// For formats that store no property names, returns all properties of that release, in its order.
     pub fn released_properties(&self) -> Option<Vec<String>> {
         match self.format {
             Format::One => Some(words(include_str!("released/1-properties.txt"))),
@@ -105,7 +105,7 @@ fn words(text: &str) -> Vec<String> {
     text.split_whitespace().map(String::from).collect()
 }
 
-/// The name of a number that an expectation asks for, such as `get.success window=down`.
+/// Returns the stored name of a query, such as `get.success window=down`.
 pub(super) fn query_name(query: &Query) -> String {
     let Narrow { window, client, nodes, step } = &query.narrow;
     let nodes = nodes.as_ref().map(|nodes| nodes.join(","));
@@ -114,7 +114,7 @@ pub(super) fn query_name(query: &Query) -> String {
     std::iter::once(query.metric.to_string()).chain(parts).collect()
 }
 
-/// The name of a fact, such as `is_rough get.success window=down`.
+/// Returns the stored name of a fact, such as `is_rough get.success window=down`.
 pub(super) fn fact_name(fact: &Fact) -> String {
     match fact {
         Fact::Opportunities => "opportunities".into(),
@@ -128,9 +128,10 @@ pub(super) fn fact_name(fact: &Fact) -> String {
 
 /// The inverse of [`query_name`].
 pub(super) fn parse_query_name(name: &str) -> Option<Query> {
-    let words = [(" window=", " in "), (" client=", " of "), (" nodes=", " at "), (" step=", " of "), (",", " ")];
+    let replacements =
+        [(" window=", " in "), (" client=", " of "), (" nodes=", " at "), (" step=", " of "), (",", " ")];
     let query: Query =
-        words.into_iter().fold(name.to_string(), |text, (old, new)| text.replace(old, new)).parse().ok()?;
+        replacements.into_iter().fold(name.to_string(), |text, (old, new)| text.replace(old, new)).parse().ok()?;
     if query_name(&query) != name.replace(" window=all", "") {
         return None;
     }
@@ -154,7 +155,7 @@ impl Head {
             "build": mark,
             "data": data,
             "seeds": [header.seeds.0, header.seeds.1],
-            "shard": header.shard.map(|(number, of)| [number, of]),
+            "shard": header.shard.map(|(number, count)| [number, count]),
             "answers": schema.answers,
             "facts": schema.facts,
             "findings": schema.findings,
@@ -171,12 +172,12 @@ impl Head {
     }
 
     /// # Errors
-    /// The line begins no journal, or one in a format that this program does not know.
+    /// Fails if the line is not a journal header, or has an unknown format.
     pub fn parse(json: &Json) -> Result<Head, Cause> {
         let header = header(json).ok_or(Cause::NoJournal)?;
         let program = printable(&header.program);
         let (schema, mark) = match json["journal"].as_u64().ok_or(Cause::NoJournal)? {
-            // A checksum shows that the number is damaged.
+            // Format 1 has no checksum, so finding one means that the format number is corrupt.
             1 if json.get("xxh3").is_none() => (Schema::unnamed(Format::One, "", ""), FIRST_RELEASE),
             5 => {
                 let columns = include_str!("released/5-columns.txt");
@@ -221,8 +222,8 @@ fn header(json: &Json) -> Option<Header> {
     let shard = match &json["shard"] {
         Json::Null => None,
         shard => {
-            let (number, of) = pair(shard).filter(|(number, of)| (1..=*of).contains(number))?;
-            Some((u32::try_from(number).ok()?, u32::try_from(of).ok()?))
+            let (number, count) = pair(shard).filter(|(number, count)| (1..=*count).contains(number))?;
+            Some((u32::try_from(number).ok()?, u32::try_from(count).ok()?))
         }
     };
     Some(Header {

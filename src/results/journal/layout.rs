@@ -1,4 +1,4 @@
-//! Maps the values that a journal stores to the metrics and properties of this build, which may have others.
+//! Maps the values stored in a journal to this build's metrics and properties, which may differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -18,13 +18,13 @@ use crate::measure::{Metric, MetricValue};
 const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check it");
 const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the journal does not record which");
 
-/// A journal's schema as this build understands it.
+/// A journal's schema, resolved against this build's metrics.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
     pub schema: Schema,
     pub columns: JournalColumns,
     pub window_columns: JournalColumns,
-    /// The numbers that expectations asked for; `None` for a name that is no metric of this build.
+    /// The queries that expectations use; `None` for a name that is not a metric in this build.
     pub answered: Vec<Option<Query>>,
     /// All metrics of this build, by path and by column name.
     metrics: BTreeMap<String, Metric>,
@@ -42,10 +42,10 @@ impl Layout {
             .flatten()
             .map(|name| parse_query_name(name).filter(|query| !is_fact(query)))
             .collect();
-        let columns_of =
+        let resolve_columns =
             |names: &[String]| JournalColumns::new(names.iter().map(|name| column(&metrics, name)).collect());
-        let columns = columns_of(&schema.columns);
-        let window_columns = columns_of(&schema.window_columns);
+        let columns = resolve_columns(&schema.columns);
+        let window_columns = resolve_columns(&schema.window_columns);
         Layout { schema, answered, columns, window_columns, metrics, released_properties }
     }
 
@@ -53,10 +53,10 @@ impl Layout {
         column(&self.metrics, name)
     }
 
-    /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
+    /// Returns the stored answers in the order of `wanted`, or `None` if they do not fit this journal's schema.
     pub fn answers(&self, wanted: &BTreeSet<Query>, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
         let Some(names) = &self.schema.answers else {
-            // Queries are sorted, and the metrics of the releases keep their order.
+            // Positions match, because queries are sorted and released metrics keep their order.
             if stored.len() == wanted.len() {
                 return Some(stored);
             }
@@ -75,7 +75,7 @@ impl Layout {
 
     fn answer_index(&self, names: &[String], query: &Query) -> Option<usize> {
         let index = index_of(names, &query_name(query));
-        // Builds before format 13 ignored the window of a level.
+        // Builds before format 13 ignored the window for metrics that now measure windows on request.
         if index.is_none() && (self.schema.format as u8) < 13 && query.metric.has_windows_on_request() {
             let whole_run = Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
             return index_of(names, &query_name(&whole_run));
@@ -83,7 +83,7 @@ impl Layout {
         index
     }
 
-    /// The facts in a line, in the order of `wanted`; `None` if they cannot be those of this journal.
+    /// Returns a line's facts in the order of `wanted`, or `None` if they do not fit this journal's schema.
     pub fn facts(&self, wanted: &Checks, line: &Json) -> Option<Vec<FactValue>> {
         let stored = line["facts"].as_array().map_or(&[][..], Vec::as_slice);
         let names = self.schema.facts.as_ref();
@@ -105,7 +105,7 @@ impl Layout {
         Some(values)
     }
 
-    /// The stored findings in the order of `wanted`; `None` if they cannot be those of this journal.
+    /// Returns the stored findings in the order of `wanted`, or `None` if they do not fit this journal's schema.
     pub fn findings(&self, wanted: &Checks, stored: Vec<Finding>) -> Option<Vec<Finding>> {
         match (&self.schema.findings, &self.released_properties) {
             (Some(names), _) if names.len() != stored.len() => None,
@@ -113,37 +113,38 @@ impl Layout {
                 let indices = wanted.properties.iter().map(|property| index_of(names, property.name()));
                 Some(indices.map(|index| index.map_or(NOT_CHECKED, |index| stored[index].clone())).collect())
             }
-            (None, Some(all)) => {
+            (None, Some(released)) => {
                 let wanted: Vec<&str> = wanted.properties.iter().map(|property| property.name()).collect();
-                Some(unnamed_findings(all, &wanted, &stored))
+                Some(unnamed_findings(released, &wanted, &stored))
             }
             (None, None) => (stored.len() == wanted.properties.len()).then_some(stored),
         }
     }
 
-    /// Whether the build that wrote the journal may have checked a property.
+    /// Returns whether the build that wrote the journal may have checked `property`.
     pub fn may_have(&self, property: Property) -> bool {
         let names = self.schema.findings.as_ref().or(self.released_properties.as_ref());
         names.is_none_or(|names| names.iter().any(|name| name == property.name()))
     }
 }
 
-/// Assigns names to the findings of a release that stored them by position. `all` lists that release's properties, of
-/// which it checked those that the scenario asked for. Under `"all"` it may have considered more or fewer of them
-/// guaranteed than this build does. A property then has several possible positions, and gets a finding only if the
-/// findings there agree.
-fn unnamed_findings(all: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
-    let shared: Vec<usize> = (0..all.len()).filter(|at| wanted.contains(&all[*at].as_str())).collect();
+/// Matches findings that a release stored by position to the `wanted` property names.
+///
+/// `released` lists that release's properties, of which it checked those that the scenario requested. Under `"all"` it
+/// may have considered more or fewer of them guaranteed than this build does. A property then has several possible
+/// positions, and gets a finding only if the findings at all of them agree.
+fn unnamed_findings(released: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
+    let shared: Vec<usize> = (0..released.len()).filter(|index| wanted.contains(&released[*index].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {
-        let more = stored.len().saturating_sub(shared.len());
-        let fewer = shared.len().saturating_sub(stored.len());
+        let extra = stored.len().saturating_sub(shared.len());
+        let missing = shared.len().saturating_sub(stored.len());
         let others_before = shared[rank] - rank;
-        let others_after = (all.len() - shared.len()) - others_before;
-        (rank + more.saturating_sub(others_after)).saturating_sub(fewer)..=rank + more.min(others_before)
+        let others_after = (released.len() - shared.len()) - others_before;
+        (rank + extra.saturating_sub(others_after)).saturating_sub(missing)..=rank + extra.min(others_before)
     };
     let finding = |name: &&str| {
-        let Some(rank) = shared.iter().position(|at| all[*at] == *name) else { return NOT_CHECKED };
-        let candidates: Vec<&Finding> = positions(rank).filter_map(|at| stored.get(at)).collect();
+        let Some(rank) = shared.iter().position(|index| released[*index] == *name) else { return NOT_CHECKED };
+        let candidates: Vec<&Finding> = positions(rank).filter_map(|index| stored.get(index)).collect();
         match candidates[..] {
             [] => NOT_CHECKED,
             [only] if stored.len() >= shared.len() => only.clone(),
@@ -165,7 +166,7 @@ fn column(metrics: &BTreeMap<String, Metric>, name: &str) -> JournalColumn {
     }
 }
 
-/// The columns of a row answer only queries about the whole run.
+/// Looks up a query in a row's columns, which cover only the whole run.
 fn answer_from_row(query: &Query, row: &Row) -> MetricValue {
     match row.columns.iter().find(|(metric, _)| *metric == query.metric) {
         Some((_, value)) if query.narrow == Narrow::default() => *value,
@@ -180,14 +181,23 @@ mod tests {
 
     #[test]
     fn a_finding_whose_position_is_uncertain_is_inconclusive() {
-        let all = ["a", "b", "c", "d", "e"].map(String::from);
-        let bad = || Finding::Violated { violations: 1, example: String::new() };
+        let released = ["a", "b", "c", "d", "e"].map(String::from);
+        let violated = || Finding::Violated { violations: 1, example: String::new() };
         // This build checks the release's properties, and one that the release did not have.
-        assert_eq!(unnamed_findings(&all, &["a", "new", "d"], &[Held, bad()]), [Held, NOT_CHECKED, bad()]);
+        assert_eq!(
+            unnamed_findings(&released, &["a", "new", "d"], &[Held, violated()]),
+            [Held, NOT_CHECKED, violated()]
+        );
         // The release checked one more, which lies between the first and the last.
-        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[Held, bad(), Held, Held]), [Held, NOT_NAMED, Held]);
-        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[bad(), Held, Held, Held]), [bad(), Held, Held]);
+        assert_eq!(
+            unnamed_findings(&released, &["a", "c", "e"], &[Held, violated(), Held, Held]),
+            [Held, NOT_NAMED, Held]
+        );
+        assert_eq!(
+            unnamed_findings(&released, &["a", "c", "e"], &[violated(), Held, Held, Held]),
+            [violated(), Held, Held]
+        );
         // The release checked one fewer.
-        assert_eq!(unnamed_findings(&all, &["a", "c", "e"], &[Held, bad()]), [Held, NOT_NAMED, NOT_NAMED]);
+        assert_eq!(unnamed_findings(&released, &["a", "c", "e"], &[Held, violated()]), [Held, NOT_NAMED, NOT_NAMED]);
     }
 }

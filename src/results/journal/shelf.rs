@@ -1,4 +1,4 @@
-//! Reads the rows of runs back from the lines of a journal, which lie in a file or in memory.
+//! Random access to the runs in a journal, on disk or in memory.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -27,76 +27,76 @@ pub struct Shelf {
 #[derive(Debug)]
 enum Medium {
     Open(File),
-    /// The file is opened again for each row.
+    /// The file is reopened for each row.
     Closed,
     /// The line of a single run, without a checksum.
     Memory(String),
 }
 
 impl Shelf {
-    /// Opens an existing journal. It must stay open if it is removed before its rows are read, but a process cannot
-    /// keep very many journals open.
+    /// Opens an existing journal. Set `stays_open` if the file may be removed before its rows are read, but note that a
+    /// process can keep only a limited number of files open.
     ///
     /// # Errors
-    /// The file cannot be opened.
+    /// Fails if the file cannot be opened.
     pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
         let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
         let medium = if stays_open { Medium::Open(untrusted::open(path).map_err(fail)?) } else { Medium::Closed };
-        // A journal without a readable first line has no rows, and reading it says why.
+        // A journal without a readable first line has no rows. The error is reported when it is read.
         let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
         let layout = schema.map_or_else(|| Arc::clone(&codec.current), |schema| codec.layout(schema));
         Ok(Arc::new(Shelf { path: path.to_path_buf(), medium, layout }))
     }
 
-    /// Keeps one run in memory as a journal would, so that it reads back as it does from disk.
+    /// Stores one run in memory in journal encoding, so that it reads back exactly as it would from disk.
     pub(crate) fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
         let medium = Medium::Memory(codec.encode(record));
         let layout = Arc::clone(&codec.current);
         Arc::new(Shelf { path: super::FINISHED.into(), medium, layout })
     }
 
-    /// Parses the line at offset `at`, and returns what `pick` extracts from it.
-    fn stored<T>(&self, at: u64, pick: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
-        let mut line = self.line(at).map_err(system(&self.path))?;
+    /// Parses the line at `offset` and returns what `extract` takes from it.
+    fn stored<T>(&self, offset: u64, extract: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
+        let mut line = self.line(offset).map_err(system(&self.path))?;
         restore_line(&mut line);
         let mut found = None;
-        with_parsed_json(&line, &mut |json| found = pick(json, &self.layout));
+        with_parsed_json(&line, &mut |json| found = extract(json, &self.layout));
         found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
     }
 
-    fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
+    fn line(&self, offset: u64) -> std::io::Result<Vec<u8>> {
         match &self.medium {
-            Medium::Open(file) => read_line_at(file, at),
-            Medium::Closed => read_line_at(&untrusted::open(&self.path)?, at),
+            Medium::Open(file) => read_line_at(file, offset),
+            Medium::Closed => read_line_at(&untrusted::open(&self.path)?, offset),
             Medium::Memory(text) => Ok(text.clone().into_bytes()),
         }
     }
 }
 
 impl Rows for Shelf {
-    fn row(&self, at: u64) -> Result<Row, String> {
-        Ok(self.stored(at, row_of)?.row)
+    fn row(&self, offset: u64) -> Result<Row, String> {
+        Ok(self.stored(offset, row_of)?.row)
     }
 
-    fn whole_row(&self, at: u64) -> std::io::Result<Row> {
-        Ok(self.stored(at, codec::whole_row_of)?)
+    fn whole_row(&self, offset: u64) -> std::io::Result<Row> {
+        Ok(self.stored(offset, codec::whole_row_of)?)
     }
 
-    fn unknown(&self, at: u64) -> std::io::Result<UnknownValues> {
-        Ok(self.stored(at, row_of)?.unknown)
+    fn unknown(&self, offset: u64) -> std::io::Result<UnknownValues> {
+        Ok(self.stored(offset, row_of)?.unknown)
     }
 
-    fn latencies(&self, at: u64) -> std::io::Result<Distributions> {
-        Ok(self.stored(at, |json, layout| latencies_of(json, layout, &row_of(json, layout)?.row))?)
+    fn latencies(&self, offset: u64) -> std::io::Result<Distributions> {
+        Ok(self.stored(offset, |json, layout| latencies_of(json, layout, &row_of(json, layout)?.row))?)
     }
 
-    fn text(&self, at: u64) -> std::io::Result<String> {
+    fn text(&self, offset: u64) -> std::io::Result<String> {
         if let Medium::Memory(text) = &self.medium {
             return Ok(text.clone());
         }
-        let mut line = self.line(at).map_err(system(&self.path))?;
+        let mut line = self.line(offset).map_err(system(&self.path))?;
         let removed = restore_line(&mut line);
-        let trailer_before = at.saturating_sub(TRAILER_LEN as u64 + removed);
+        let trailer_before = offset.saturating_sub(TRAILER_LEN as u64 + removed);
         let mut before = self.line(trailer_before).map_err(system(&self.path))?;
         restore_line(&mut before);
         // Verify the line first, since the text gets a new checksum that would otherwise hide damage.
@@ -104,6 +104,6 @@ impl Rows for Shelf {
         if is_intact && let Ok(content) = std::str::from_utf8(&line[..line.len() - TRAILER_LEN]) {
             return Ok(format!("{content}}}"));
         }
-        Err(Cause::DamagedAt { byte: at }.at(&self.path).into())
+        Err(Cause::DamagedAt { byte: offset }.at(&self.path).into())
     }
 }

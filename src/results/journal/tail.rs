@@ -1,4 +1,4 @@
-//! The latency breakdown of one run in a journal line.
+//! Encodes a run's latency breakdown in a journal line.
 
 use dynamo_sim_data::packed_tail::{pack, unpack};
 use serde_json::{Value as Json, json};

@@ -1,4 +1,4 @@
-//! Keeps the results of another build when the same scenario runs into their directory.
+//! Backs up another build's results before the same scenario overwrites them.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -45,7 +45,7 @@ pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> 
     fs::rename(&partial, &backup).map(|()| backup)
 }
 
-/// Whether [`keep`] has made this directory. A scenario or a folder of the user may be called `earlier` too.
+/// Returns whether [`create_backup`] created this directory. A scenario or user folder may also be named `earlier`.
 pub(super) fn is_backup(path: &Path) -> bool {
     if !path.parent().is_some_and(|parent| parent.ends_with(EARLIER)) {
         return false;
@@ -61,8 +61,8 @@ pub(super) fn is_backup(path: &Path) -> bool {
     is_named_after(path, &format!("{original}{suffix}"))
 }
 
-/// What the name of a backup adds to that of its original.
+/// Returns the suffix that a backup appends to the original's name.
 fn suffix(manifest: &ManifestFile) -> String {
-    let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
-    format!("-{mark}")
+    let build_id: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
+    format!("-{build_id}")
 }

@@ -1,4 +1,4 @@
-//! Finds all results below a directory, at any depth, and the directories in which a command has not finished.
+//! Searches a directory tree for finished and unfinished results.
 
 use crate::results::manifest::ManifestFile;
 use std::collections::BTreeSet;
@@ -12,16 +12,16 @@ use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::summary::SUMMARY;
 use crate::results::unfinished::stopped_in;
 
-/// The most directories that are searched.
+/// The maximum number of directories to search.
 const DIRECTORIES_MAX: usize = 50_000;
 
 #[derive(Default)]
 pub(crate) struct Found {
     /// The directories of runs and sweeps, sorted.
     pub finished: Vec<PathBuf>,
-    /// Those whose results are incomplete, each with the reason.
+    /// The directories with incomplete results, each with the reason.
     pub unfinished: Vec<(PathBuf, Cause)>,
-    /// The folders `earlier` whose backups were skipped.
+    /// The `earlier` folders whose backups were skipped.
     pub with_backups: BTreeSet<PathBuf>,
     shards: Vec<PathBuf>,
     searched: usize,
@@ -38,7 +38,7 @@ impl Found {
         Ok(found)
     }
 
-    /// A shard counts as unfinished, unless it lies beside the results that it was merged into.
+    /// Reports each shard as unfinished, unless the search also found the results that it was merged into.
     fn add_unmerged_shards(&mut self) {
         let mut finished = Vec::new();
         for manifest in self.finished.iter().filter_map(|path| manifest_in(path)) {
@@ -56,10 +56,10 @@ impl Found {
         }
     }
 
-    /// `above` has the real paths of the directories that lead here, since a link may lead back to one of them.
-    fn search(&mut self, path: &Path, above: &mut Vec<PathBuf>) -> Result<(), Cause> {
-        let real = path.canonicalize().unwrap_or_else(|_| path.into());
-        if above.contains(&real) {
+    /// Searches recursively. `ancestors` holds the canonical paths that lead here, to detect symlink cycles.
+    fn search(&mut self, path: &Path, ancestors: &mut Vec<PathBuf>) -> Result<(), Cause> {
+        let canonical = path.canonicalize().unwrap_or_else(|_| path.into());
+        if ancestors.contains(&canonical) {
             return Ok(());
         }
         self.searched += 1;
@@ -71,20 +71,20 @@ impl Found {
             self.unfinished.push((path.into(), Cause::Unreadable(error)));
             Vec::new()
         });
-        let is_named_by_user = above.is_empty();
-        above.push(real);
-        // Results may come from a stranger, whose links may lead anywhere.
+        let is_root = ancestors.is_empty();
+        ancestors.push(canonical);
+        // Results are untrusted, and their symlinks may point anywhere.
         let has_results = path.join(MANIFEST).exists();
-        let is_searched =
+        let should_search =
             |child: &PathBuf| child.is_dir() && !child.ends_with(".git") && !(has_results && child.is_symlink());
-        for below in names.iter().map(|name| path.join(name)).filter(is_searched) {
-            if !is_named_by_user && is_backup(&below) {
+        for subdirectory in names.iter().map(|name| path.join(name)).filter(should_search) {
+            if !is_root && is_backup(&subdirectory) {
                 self.with_backups.insert(path.into());
             } else {
-                self.search(&below, above)?;
+                self.search(&subdirectory, ancestors)?;
             }
         }
-        above.pop();
+        ancestors.pop();
         Ok(())
     }
 
@@ -94,7 +94,7 @@ impl Found {
             self.shards.push(path.into());
         } else if has(MANIFEST) {
             self.finished.push(path.into());
-            // A sweep keeps the earlier results until it has finished.
+            // A running sweep keeps the previous results until it finishes.
             if has(journal::NAME) {
                 self.unfinished.push((path.into(), Cause::UnfinishedSweep));
             }
@@ -106,18 +106,18 @@ impl Found {
     }
 }
 
-/// Whether a directory, or one directly in it, has a manifest.
+/// Returns whether a directory or one of its direct children has a manifest.
 #[cfg(feature = "cli")]
 pub(crate) fn has_results_nearby(path: &Path) -> bool {
-    let below = sorted_entries(path).unwrap_or_default();
-    path.join(MANIFEST).exists() || below.iter().any(|name| path.join(name).join(MANIFEST).exists())
+    let children = sorted_entries(path).unwrap_or_default();
+    path.join(MANIFEST).exists() || children.iter().any(|name| path.join(name).join(MANIFEST).exists())
 }
 
 fn manifest_in(path: &Path) -> Option<ManifestFile> {
     Some(StoredResults::read(path).ok()?.declared)
 }
 
-/// Whether results may have been merged from a shard. A later version stores its own hash of the scenario when it
+/// Returns whether `results` may have been merged from `shard`. A newer version stores its own scenario hash when it
 /// merges, so the hashes may differ in that case.
 fn may_include(results: &ManifestFile, shard: &ManifestFile) -> bool {
     let is_merged_by_other_build = results.merged_by.is_some() && results.build() == shard.build();

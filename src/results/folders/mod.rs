@@ -1,10 +1,10 @@
-//! The rules for folders of results, which all commands share.
+//! The rules for result folders that all commands share.
 //!
-//! | question | answered in |
+//! | question | modules |
 //! |---|---|
-//! | Which folder does a command write? | `names`, `place` |
-//! | What may it replace there? | `replacement`, `earlier_builds` |
-//! | Which results does a folder hold, and which are current? | `finder`, `renewed`, `pairing` |
+//! | Which folder does a command write to? | `names`, `destination` |
+//! | What may it overwrite there? | `replacement`, `backup` |
+//! | Which results does a folder hold, and which are current? | `finder`, `suite`, `pairing` |
 
 mod earlier_builds;
 pub(crate) mod finder;

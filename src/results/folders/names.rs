@@ -1,4 +1,4 @@
-//! The names that the program gives to folders and files.
+//! Default names of result folders and files.
 
 use std::path::Path;
 
@@ -28,22 +28,22 @@ pub(crate) const FILES_OF_RESULTS: [&str; 22] = [
     "windows.csv",
 ];
 
-/// The folder of a scenario's results, unless the user names another.
+/// Returns the folder for a scenario's results when the user names none.
 #[cfg(any(feature = "cli", not(target_family = "wasm")))]
 pub(crate) fn default_folder(scenario: &str) -> std::path::PathBuf {
     Path::new("results").join(scenario)
 }
 
-/// `NAME`, `NAME-2`, `NAME-3` and so on, without an end.
+/// Returns the infinite sequence `NAME`, `NAME-2`, `NAME-3`, …
 pub(crate) fn numbered_names(name: &str) -> impl Iterator<Item = String> {
     (1_u64..).map(move |number| if number == 1 { name.into() } else { format!("{name}-{number}") })
 }
 
-/// Whether the last part of a path is `name`, with or without a number.
+/// Returns whether the last path component is `name`, with or without a numeric suffix.
 pub(super) fn is_named_after(path: &Path, name: &str) -> bool {
-    let own_name = path.file_name().unwrap_or_default().to_string_lossy();
-    match own_name.rsplit_once('-') {
+    let file_name = path.file_name().unwrap_or_default().to_string_lossy();
+    match file_name.rsplit_once('-') {
         Some((stem, number)) if stem == name => number.parse::<u64>().is_ok(),
-        Some(_) | None => own_name == name,
+        Some(_) | None => file_name == name,
     }
 }

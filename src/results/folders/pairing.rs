@@ -1,7 +1,7 @@
-//! Which results of two folders are compared with each other.
+//! Pairs up the results in two folders for comparison.
 //!
-//! A folder's number does not tell whether it is current, since a reverted scenario runs into its first folder again.
-//! Nor does its time, which copies and checkouts change.
+//! A folder's numeric suffix does not show whether it is current, since a reverted scenario writes to its first folder
+//! again. Neither does its modification time, which copies and checkouts change.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,29 +12,29 @@ use crate::kernel::sort;
 use crate::results::command::quoted;
 use crate::results::manifest::ManifestFile;
 
-/// The most commands that are offered for one scenario.
+/// The maximum number of commands suggested for one scenario.
 const COMMANDS_MAX: usize = 8;
 
 /// Finished results on one side of a comparison.
 #[derive(Clone, Copy)]
 pub(crate) struct Candidate<'a> {
-    /// Their position among the results of their side.
+    /// The index among the results on this side.
     pub index: usize,
-    /// The folder that the user has named.
+    /// The folder that the user specified.
     pub root: &'a Path,
     pub path: &'a Path,
     pub scenario: &'a str,
     pub manifest: &'a ManifestFile,
 }
 
-/// One line of the comparison of two folders.
+/// One entry in the comparison of two folders.
 pub(crate) struct Pairing {
     pub name: String,
     pub partners: Partners,
 }
 
 pub(crate) enum Partners {
-    /// The positions of the two results.
+    /// The indices of the two results.
     Both {
         old: usize,
         new: usize,
@@ -48,7 +48,7 @@ pub(crate) enum Partners {
     },
 }
 
-/// Pairs results by the name of their scenario, and several of one scenario by their folders.
+/// Pairs results by scenario name, and by folder if a scenario has several.
 pub(crate) fn pairings(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
     let mut scenarios: BTreeMap<&str, Sides<'_>> = BTreeMap::new();
     for results in old {
@@ -99,9 +99,9 @@ struct Matching<'a> {
 }
 
 impl Matching<'_> {
-    fn pair_where(&mut self, belong_together: impl Fn(&Candidate<'_>, &Candidate<'_>) -> bool) {
+    fn pair_where(&mut self, is_match: impl Fn(&Candidate<'_>, &Candidate<'_>) -> bool) {
         for old in std::mem::take(&mut self.only_old) {
-            match self.only_new.iter().position(|new| belong_together(&old, new)) {
+            match self.only_new.iter().position(|new| is_match(&old, new)) {
                 Some(position) => self.pairs.push((old, self.only_new.remove(position))),
                 None => self.only_old.push(old),
             }
@@ -127,7 +127,7 @@ impl Sides<'_> {
     fn matching(&self) -> Matching<'_> {
         let mut matching = Matching { pairs: Vec::new(), only_old: self.old.clone(), only_new: self.new.clone() };
         matching.pair_where(|old, new| old.folder() == new.folder());
-        // Once the user has removed `sweep`, `sweep-2` stands for it.
+        // If the user has removed `sweep`, then `sweep-2` takes its place.
         matching.pair_where(|old, new| {
             old.folder().parent() == new.folder().parent() && old.kind().is_some() && old.kind() == new.kind()
         });
@@ -145,7 +145,7 @@ impl Sides<'_> {
             return true;
         }
 
-        // New results that nothing is compared with may be the current ones.
+        // Unpaired new results may be the current ones.
         let paired: Vec<_> = matching.pairs.iter().map(|(_, new)| new).collect();
         for results in &matching.only_new {
             let is_covered = paired.iter().any(|other| other.has_origin_of(results));
@@ -162,15 +162,15 @@ impl Sides<'_> {
         sides.flatten().map(|results| results.path.display().to_string()).collect()
     }
 
-    /// The commands that compare one pair each. Pairs without a change come last, since they say the least.
+    /// Returns commands that compare one pair each. Unchanged pairs come last, since they are the least informative.
     fn commands(&self) -> Vec<String> {
         let mut pairs = Vec::new();
         let new_results = with_own_argument(&self.new);
         for old in with_own_argument(&self.old) {
             for new in &new_results {
-                // Results without their like on the old side may still be the only ones that show an edit.
-                let has_its_like = self.old.iter().any(|other| other.has_form_of(new));
-                if old.has_form_of(new) || !has_its_like && old.manifest.is_choice() == new.manifest.is_choice() {
+                // Results with no counterpart on the old side may still be the only ones that reflect an edit.
+                let has_counterpart = self.old.iter().any(|other| other.has_form_of(new));
+                if old.has_form_of(new) || !has_counterpart && old.manifest.is_choice() == new.manifest.is_choice() {
                     pairs.push((old, *new));
                 }
             }
@@ -181,7 +181,7 @@ impl Sides<'_> {
     }
 }
 
-/// The results that a command can name alone. The root of a side stands for all of them.
+/// Returns the results that a command can select individually. A side's root would select all of them.
 fn with_own_argument<'a>(side: &'a [Candidate<'a>]) -> Vec<&'a Candidate<'a>> {
     side.iter().filter(|results| side.len() == 1 || results.path != results.root).collect()
 }
@@ -191,7 +191,7 @@ fn has_rivals(side: &[Candidate<'_>]) -> bool {
 }
 
 impl Candidate<'_> {
-    /// The path below the root.
+    /// Returns the path relative to the root.
     fn folder(&self) -> &Path {
         self.path.strip_prefix(self.root).unwrap_or(self.path)
     }
@@ -200,7 +200,7 @@ impl Candidate<'_> {
         if self.path == self.root { self.scenario.into() } else { self.folder().display().to_string() }
     }
 
-    /// Whether both are single runs, both sweeps, or both choices.
+    /// Returns whether both are single runs, both are sweeps, or both come from `choose`.
     fn has_form_of(&self, other: &Candidate<'_>) -> bool {
         self.manifest.is_of_a_sweep() == other.manifest.is_of_a_sweep()
             && self.manifest.is_choice() == other.manifest.is_choice()
@@ -214,13 +214,13 @@ impl Candidate<'_> {
         SuiteFolder(self.root).renewal(self.path, self.scenario) == Renewal::Current
     }
 
-    /// Whether one of the two may have outdated the other. Folders that the user has named are separate experiments.
+    /// Returns whether either may have superseded the other. Folders that the user named are separate experiments.
     fn is_rival_of(&self, other: &Candidate<'_>) -> bool {
         if self.has_origin_of(other) || self.path.parent() != other.path.parent() {
             return false;
         }
         match (self.kind(), other.kind()) {
-            // Two commands may well give one file different options, as `choose` always does.
+            // Two commands may legitimately run one file with different options, as `choose` always does.
             (Some(kind), Some(other_kind)) => kind == other_kind || !self.has_inputs_of(other),
             (None, _) | (_, None) => false,
         }
@@ -230,12 +230,12 @@ impl Candidate<'_> {
         FolderKind::from_path(self.path, *self.manifest.seeds.first()?)
     }
 
-    /// Whether the two differ at most in their seeds.
+    /// Returns whether the two differ at most in their seeds.
     fn has_origin_of(&self, other: &Candidate<'_>) -> bool {
         self.manifest.scenario_hash == other.manifest.scenario_hash && self.has_data_and_build_of(other)
     }
 
-    /// Whether the two differ at most in their command lines.
+    /// Returns whether the two differ at most in their command lines.
     fn has_inputs_of(&self, other: &Candidate<'_>) -> bool {
         self.manifest.files.get("scenario.json") == other.manifest.files.get("scenario.json")
             && self.has_data_and_build_of(other)

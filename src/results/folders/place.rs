@@ -1,4 +1,4 @@
-//! Which folder a command writes.
+//! Chooses the folder that a command writes to.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use crate::results::journal;
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::StoredResults;
 
-/// What a command stores.
+/// The kind of results that a command stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum FolderKind {
     Run { seed: u64 },
@@ -29,12 +29,12 @@ impl FolderKind {
             FolderKind::Run { seed } | FolderKind::RunWithChaos { seed } => format!("run-{seed}"),
             FolderKind::Sweep | FolderKind::MergedSweep => "sweep".into(),
             FolderKind::Choice => "choose".into(),
-            FolderKind::Shard { number, of } => format!("shard-{number}-of-{of}"),
+            FolderKind::Shard { number, of: count } => format!("shard-{number}-of-{count}"),
             FolderKind::PartialSweep => "partial".into(),
         }
     }
 
-    /// The kind of the finished results that begin with `seed`, if their folder has a name that the program gives.
+    /// Infers the kind of finished results from a folder name that the program generated. `seed` is their first seed.
     pub(super) fn from_path(path: &Path, seed: u64) -> Option<FolderKind> {
         if is_named_after(path, &format!("run-{seed}-chaos")) {
             return Some(FolderKind::Run { seed });
@@ -44,11 +44,11 @@ impl FolderKind {
     }
 }
 
-/// What a command line says about its output.
+/// The command-line options that determine the output folder.
 pub(crate) struct FolderRequest<'a> {
     pub kind: FolderKind,
     pub out: Option<&'a Path>,
-    /// In a suite, the name that is reserved for this scenario.
+    /// The name reserved for this scenario within a suite.
     pub name_in_suite: Option<&'a str>,
     pub force: bool,
     pub resume: bool,
@@ -58,16 +58,16 @@ pub(crate) struct FolderRequest<'a> {
 pub(crate) struct NewRuns<'a> {
     pub scenario: &'a str,
     pub provenance: &'a Provenance,
-    /// Whether they add to the finished sweep in a folder.
+    /// Returns whether these runs extend the finished sweep in a folder.
     pub extend: &'a dyn Fn(&Path) -> bool,
 }
 
-/// The chosen folder.
+/// The resolved output folder.
 pub(crate) struct ChosenFolder {
     pub path: PathBuf,
-    /// The usual folder, if its results were in the way.
+    /// The default folder, if it was skipped because it holds other results.
     pub occupied: Option<PathBuf>,
-    /// The words for the options that replace what this folder holds.
+    /// The options to suggest for overwriting this folder.
     pub force_advice: String,
 }
 
@@ -85,30 +85,31 @@ impl FolderRequest<'_> {
     }
 
     fn place_in(&self, parent: &Path, runs: &NewRuns<'_>) -> ChosenFolder {
-        let usual = parent.join(self.kind.name());
+        let default_path = parent.join(self.kind.name());
         let path = match self.kind {
-            _ if self.force => usual.clone(),
-            // Users pass shards to `merge` by a pattern, and scripts expect its results in one place.
-            FolderKind::Shard { .. } | FolderKind::MergedSweep | FolderKind::PartialSweep => usual.clone(),
-            FolderKind::RunWithChaos { seed } => unused_folder(&usual, seed),
+            _ if self.force => default_path.clone(),
+            // Users pass shards to `merge` by a glob, and scripts expect merged results at a fixed path.
+            FolderKind::Shard { .. } | FolderKind::MergedSweep | FolderKind::PartialSweep => default_path.clone(),
+            FolderKind::RunWithChaos { seed } => unused_folder(&default_path, seed),
             FolderKind::Run { .. } | FolderKind::Sweep | FolderKind::Choice => self.numbered_folder(parent, runs),
         };
 
-        // A plain `--force` aims at the usual folder, and in a suite at those of all scenarios.
+        // A plain `--force` targets the default folder, and in a suite those of all scenarios.
         let options = format!("`--out {} {FORCE}`", quoted(&path.to_string_lossy()));
         let force_advice = if self.name_in_suite.is_some() {
             format!("{options}, with this scenario alone,")
-        } else if path != usual {
+        } else if path != default_path {
             options
         } else {
             FORCE.into()
         };
 
-        let has_given_way = path != usual && usual.exists() && !matches!(self.kind, FolderKind::RunWithChaos { .. });
-        ChosenFolder { path, occupied: has_given_way.then_some(usual), force_advice }
+        let is_redirected =
+            path != default_path && default_path.exists() && !matches!(self.kind, FolderKind::RunWithChaos { .. });
+        ChosenFolder { path, occupied: is_redirected.then_some(default_path), force_advice }
     }
 
-    /// The first of `NAME`, `NAME-2`, … without other results.
+    /// Returns the first of `NAME`, `NAME-2`, … that holds no other results, or the folder of the sweep to resume.
     fn numbered_folder(&self, parent: &Path, runs: &NewRuns<'_>) -> PathBuf {
         let name = self.kind.name();
         let mut folders = numbered_names(&name).map(|name| parent.join(name));
@@ -117,14 +118,14 @@ impl FolderRequest<'_> {
             return first_free;
         }
 
-        // Since these runs were interrupted, other commands may have changed the folders before theirs.
+        // Other commands may have changed the lower-numbered folders since these runs were interrupted.
         let interrupted =
             existing_folders(parent, &name).into_iter().find(|path| has_journal_of(path, runs.provenance));
         interrupted.unwrap_or(first_free)
     }
 }
 
-/// Those of `NAME`, `NAME-2`, … that exist, in this order. Deleted folders leave gaps in the numbers.
+/// Returns the existing folders among `NAME`, `NAME-2`, …, in that order. Deleted folders leave gaps.
 fn existing_folders(parent: &Path, name: &str) -> Vec<PathBuf> {
     let entries = sorted_entries(parent).unwrap_or_default();
     let mut folders: Vec<PathBuf> = entries.iter().map(|entry| parent.join(entry)).collect();
@@ -133,9 +134,9 @@ fn existing_folders(parent: &Path, name: &str) -> Vec<PathBuf> {
     folders
 }
 
-/// `check` suggests commands with `--chaos`, and they must work whatever results already exist.
-fn unused_folder(usual: &Path, seed: u64) -> PathBuf {
-    let mut path = usual.to_path_buf();
+/// Finds an unused folder, since the `--chaos` commands that `check` suggests must work whatever results exist.
+fn unused_folder(default_path: &Path, seed: u64) -> PathBuf {
+    let mut path = default_path.to_path_buf();
     let mut number = 0;
     while path.exists() {
         number += 1;
@@ -144,13 +145,14 @@ fn unused_folder(usual: &Path, seed: u64) -> PathBuf {
     path
 }
 
-/// Whether a folder holds finished results that the runs would neither repeat nor extend, and no interrupted sweep.
+/// Returns whether a folder holds finished results that `runs` would neither repeat nor extend, and no interrupted
+/// sweep.
 fn has_other_results(path: &Path, runs: &NewRuns<'_>) -> bool {
     let Ok(stored) = StoredResults::read(path) else { return false };
     stored.declared.is_in_the_way_of(runs.provenance) && !path.join(journal::NAME).exists() && !(runs.extend)(path)
 }
 
-/// Whether a folder holds an interrupted sweep of exactly these runs.
+/// Returns whether a folder holds an interrupted sweep of exactly these runs.
 pub(crate) fn has_journal_of(path: &Path, runs: &Provenance) -> bool {
     let Ok(found) = journal::provenance(&path.join(journal::NAME)) else { return false };
     found.header.shard.is_none() && found.differs(runs).is_none()

@@ -1,6 +1,7 @@
-//! Records which results in the folder of a suite are current.
+//! Tracks which results in a suite's folder are current.
 //!
-//! `--force` deletes no results of a scenario that is gone or invalid. Without this list, `compare` would take them for new.
+//! `--force` does not delete the results of a removed or invalid scenario. Without this list, `compare` would mistake
+//! them for new results.
 
 use std::path::Path;
 
@@ -9,14 +10,14 @@ use super::names::is_named_after;
 use crate::results::files::{OutputError, replace};
 use crate::results::manifest::MANIFEST;
 
-/// Has a line for each folder that a suite has written since the last `--force`. Without the file, none is outdated.
+/// The file listing each folder that a suite has written since the last `--force`. If it is missing, none is outdated.
 pub(crate) const LIST: &str = "renewed.txt";
 
-/// The folder that a suite was given as `--out`.
+/// The `--out` folder of a suite.
 #[derive(Clone, Copy)]
 pub(crate) struct SuiteFolder<'a>(pub &'a Path);
 
-/// What the list says of a folder of results.
+/// The status of a result folder according to the list.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Renewal {
     Current,
@@ -35,7 +36,7 @@ impl SuiteFolder<'_> {
         if list.lines().any(|line| line == name) { Ok(()) } else { self.write(&format!("{list}{name}\n")) }
     }
 
-    /// Whether both a suite and a single scenario have written here, so that either may be the outdated one.
+    /// Returns whether both a suite and a single scenario have written here, so that either may be outdated.
     pub fn is_mixed(self) -> bool {
         self.has_own_results() && self.read().is_some()
     }
@@ -47,7 +48,7 @@ impl SuiteFolder<'_> {
         } else if results.parent() == Some(self.0) && is_named_after(results, scenario) {
             Renewal::Outdated
         } else {
-            // No suite has written this folder, and it may be younger than the list.
+            // No suite wrote this folder, and it may be newer than the list.
             Renewal::Unrecorded
         }
     }

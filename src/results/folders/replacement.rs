@@ -1,4 +1,4 @@
-//! What new results may replace in their folder, and the advice where they may not.
+//! Decides what new results may overwrite in their folder, and explains each refusal.
 
 use std::path::{Path, PathBuf};
 
@@ -17,24 +17,24 @@ use crate::results::untrusted::{PARTIAL, is_file_name, read_description};
 
 pub(crate) const FORCE: &str = "--force";
 
-/// What a command may replace.
+/// What a command may overwrite.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Permission<'a> {
     Anything,
-    /// Only results of the same runs. A refusal recommends `force_advice`, which must aim at this very folder.
+    /// Only results of the same runs. A refusal suggests `force_advice`, which must target exactly this folder.
     SameRuns {
         force_advice: &'a str,
     },
 }
 
-/// What a folder holds before new runs are written to it.
+/// The contents of a folder before new runs are written to it.
 pub(in crate::results) struct Contents<'a> {
     path: &'a Path,
     runs: &'a Provenance,
     manifest: Option<ManifestFile>,
-    /// The files of earlier results, the manifest first. They would be stale beside new ones.
+    /// The files of earlier results, manifest first. They would be stale next to new ones.
     pub files_to_remove: Vec<String>,
-    /// Whether it is empty, but for what a stopped command has left.
+    /// Whether the folder is empty apart from the leftovers of an interrupted command.
     is_free: bool,
     has_interrupted_sweep: bool,
 }
@@ -44,13 +44,14 @@ impl<'a> Contents<'a> {
         let entries = sorted_entries(path).map_err(failed(path))?;
         // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
         // anything yet.
-        let left = if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
-        let is_free =
-            left.is_same_command || entries.iter().all(|name| is_negligible(name) || left.names.contains(name));
+        let leftovers =
+            if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
+        let is_free = leftovers.is_same_command
+            || entries.iter().all(|name| is_negligible(name) || leftovers.names.contains(name));
 
         let manifest = manifest_in(path);
         let mut files_to_remove = listed_files(&manifest);
-        files_to_remove.extend(left.names);
+        files_to_remove.extend(leftovers.names);
         files_to_remove.retain(|name| !name.ends_with(PARTIAL));
 
         Ok(Contents {
@@ -63,20 +64,20 @@ impl<'a> Contents<'a> {
         })
     }
 
-    /// Refuses a folder with anything that may not be replaced.
+    /// Fails if the folder holds anything that `permission` does not allow overwriting.
     pub fn admit(&self, permission: Permission<'_>) -> Result<(), OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(()) };
-        let obstacle = match &self.manifest {
+        let conflict = match &self.manifest {
             _ if self.is_free => None,
             Some(manifest) if manifest.is_superseded_by(self.runs) => None,
             Some(manifest) => manifest.other_runs(self.runs),
             None => Some("other files".into()),
         };
 
-        if let Some(obstacle) = obstacle {
-            let more = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
+        if let Some(conflict) = conflict {
+            let suffix = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
             let reason =
-                format!("holds {obstacle}{more}; {force_advice} overwrites them, --out names another directory");
+                format!("holds {conflict}{suffix}; {force_advice} overwrites them, --out names another directory");
             return Err(OutputError { path: self.path.into(), reason });
         }
         if self.has_interrupted_sweep {
@@ -85,7 +86,7 @@ impl<'a> Contents<'a> {
         Ok(())
     }
 
-    /// Keeps the results of another build, unless they may be replaced. Returns that build and the path of the backup.
+    /// Backs up another build's results, unless they may be overwritten. Returns that build and the backup's path.
     pub fn set_aside(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
         let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
         let Some(manifest) = &self.manifest else { return Ok(None) };
@@ -104,7 +105,7 @@ impl<'a> Contents<'a> {
         }
     }
 
-    /// What is lost if the new runs start over here, in words.
+    /// Describes what would be lost if the new runs started over here.
     pub fn losses(&self) -> Vec<String> {
         let mut losses = Vec::new();
         if let Some(manifest) = &self.manifest
@@ -126,12 +127,12 @@ impl<'a> Contents<'a> {
     }
 }
 
-/// The note of a command that was allowed to replace something.
+/// Formats the note printed when a command overwrites earlier results.
 pub(crate) fn replacement_note(losses: &str, folder: &Path) -> String {
     format!("note: this replaces {losses} in {}", folder.display())
 }
 
-/// The refusal for an interrupted sweep that blocks these runs, with the ways to proceed.
+/// Returns the error for an interrupted sweep that blocks `runs`, including the ways to proceed.
 pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
     let reason = match journal::provenance(&path.join(journal::NAME)) {
         Ok(found) if found.build() != Build::current() => format!(
@@ -148,13 +149,13 @@ pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance, force_advice: &s
     OutputError { path: path.into(), reason }
 }
 
-/// Whether a file belongs to the finished results in its folder, which would not open without it.
+/// Returns whether a file belongs to the finished results in its folder, which could not be opened without it.
 pub(crate) fn is_file_of_results(path: &Path) -> bool {
     let manifest = manifest_in(path.parent().unwrap_or(Path::new("")));
     manifest["scenario_hash"].is_string() && listed_files(&manifest).iter().any(|name| path.ends_with(name))
 }
 
-/// `null` if there is none. It is not verified, since damaged results and those of later formats are results too.
+/// Returns `null` if there is no manifest. Skips verification, since damaged and newer results must be recognized too.
 fn manifest_in(folder: &Path) -> Json {
     let bytes = read_description(&folder.join(MANIFEST)).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! The table of a sweep over cases, such as drills. Each row reports what the clients of the worst region saw.
+//! Builds the table for a sweep over cases, such as drills. Each row reports what clients saw in the worst region.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -26,16 +26,17 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Action, Select, Selector, Spec};
 use crate::scenario::{Loaded, Setting};
 
-/// The minimum number of reads or hints for a meaningful share or duration, at full load and in a sample.
+/// The minimum number of reads or hints for a meaningful rate or duration, at full load and in a sampled run.
 const READS_FEW: u64 = 100;
 const SAMPLED_FEW: u64 = 1_000;
 
 record! {
-    /// The cases of one configuration, such as its drills.
+    /// The results of all cases, such as drills, for one configuration.
+    #[doc(alias = "drill")]
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct CaseTable {
-        /// What the configuration is called, such as `N=3 R=2 W=2`.
+        /// The name of the configuration, such as `N=3 R=2 W=2`.
         pub candidate: String,
         pub rows: Vec<CaseRow>,
         pub assumptions: CaseAssumptions,
@@ -48,67 +49,67 @@ record! {
     #[non_exhaustive]
     pub struct CaseRow {
         pub setting: usize,
-        /// Its label up to a colon: the cases `rack-down` and `rack-down:r2` are one drill with two targets.
+        /// The label up to its colon. The cases `rack-down` and `rack-down:r2` are one drill with two targets.
         pub name: String,
-        /// The node, rack or region that its first fault hits.
+        /// The node, rack or region targeted by the first fault.
         pub target: String,
-        /// How long that fault lasts.
+        /// The duration of the first fault.
         pub lasts_s: Option<f64>,
-        /// Whether the fault hits one node after the other.
+        /// Whether the fault rolls through its nodes one at a time.
         pub in_turn: bool,
-        /// How many cases have this name.
+        /// The number of cases with this name.
         pub tried: usize,
-        /// Whether it is the worst of them: by failed operations, then stale reads, then P99.
+        /// Whether this is the worst case with this name, by failed operations, then stale reads, then P99.
         pub worst: bool,
         pub seeds: usize,
-        /// The real operations that a simulated one stands for. Failures and reads are counted as simulated.
+        /// The number of real operations per simulated one. Failure and read counts are not scaled up.
         pub sample: u64,
         pub failed: u64,
-        /// The failures of all regions together. This and the next field exist since format 14.
+        /// The failed operations summed over all regions. This and the next field exist since format 14.
         pub failed_in_all_regions: u64 [Later],
-        /// The regions with clients.
+        /// The number of regions with clients.
         pub regions: usize [Later],
-        /// The share of operations that failed while the outage lasted.
+        /// The fraction of operations that failed during the outage.
         pub failed_fraction: f64 [Rounded],
         pub outage_s: f64,
-        /// While the fault lasts; null with too few reads.
+        /// Stale reads during the fault; null with too few reads.
         pub stale_during: Option<StaleReads>,
-        /// From its end until the recovery.
+        /// Stale reads between the end of the fault and recovery.
         pub stale_in_recovery: Option<StaleReads>,
-        /// The stale reads of all regions and seeds, from the beginning of the fault on.
+        /// Stale reads since the start of the fault, summed over all regions and seeds.
         pub stale_total: u64,
-        /// Those that missed only writes by the clients of other regions.
+        /// The stale reads that missed only writes from clients in other regions.
         pub stale_remote: u64,
-        /// Of answered operations in the worst phase; null in a sample.
+        /// The P99 of successful reads in the worst phase; null in a sampled run.
         pub read_p99_ms: Option<f64>,
         pub write_p99_ms: Option<f64>,
         pub moved_bytes: Option<f64>,
-        /// `movement.time`, if the changes of the members were complete when the run ended.
+        /// `movement.time`, if all membership changes completed before the run ended.
         pub movement_ms: Option<f64>,
         pub still_moving: bool,
         /// `recovered.after`, if the cluster had recovered when the run ended.
         pub recovered_ms: Option<f64>,
         pub not_recovered: bool,
-        /// Whether a sample has too few hints to measure that time well.
+        /// Whether a sampled run has too few hints to measure the recovery time accurately.
         pub recovered_is_rough: bool,
-        /// How long the load went on after the last fault or recovery began; null if it does not wait for recovery.
+        /// How long the load continued after the last fault or recovery began; null unless it waits for recovery.
         pub waited_s: Option<f64>,
-        /// The keys whose replicas still differ at the end.
+        /// The number of keys whose replicas still differ at the end.
         pub divergent_keys: u64,
-        /// Whether hints or anti-entropy may still have mended them. Since format 14.
+        /// Whether hints or anti-entropy might still have repaired these keys. Since format 14.
         pub may_converge: bool [Sparse],
         pub lost_writes: u64,
-        /// The writes for a node that got no hint, because its hint window had passed.
+        /// The writes that got no hint because the target node's hint window had expired.
         pub unhinted_writes: u64,
-        /// With such writes: how long tombstones are kept; null if for ever.
+        /// How long tombstones are kept; null without unhinted writes, or if they are kept forever.
         pub tombstones_last_s: Option<f64>,
-        /// The time that is left for a repair when the node returns. With 0, deleted data can return.
+        /// The time left for a repair once the node returns. If it is 0, deleted data can reappear.
         pub repair_within_s: Option<f64>,
     }
 }
 
 record! {
-    /// The number of stale reads among the answered reads of a region.
+    /// The stale reads among a region's successful reads.
     #[derive(Clone, Copy, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct StaleReads {
@@ -121,23 +122,23 @@ record! {
 }
 
 impl StaleReads {
-    /// The fraction of the reads that were stale.
+    /// Returns the fraction of reads that were stale.
     pub fn fraction(&self) -> f64 {
         self.stale as f64 / self.reads as f64
     }
 }
 
-/// A table for each candidate; none unless the scenario has cases.
+/// Builds one table per candidate configuration, or none if the scenario has no cases.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggregate) -> io::Result<Vec<CaseTable>> {
     let mut tables = Vec::new();
     if !loaded.base.has_cases() {
         return Ok(tables);
     }
-    for numbers in candidates(contenders) {
-        let settings: Vec<&Setting> = numbers.iter().map(|number| &loaded.settings[*number]).collect();
+    for indices in candidates(contenders) {
+        let settings: Vec<&Setting> = indices.iter().map(|index| &loaded.settings[*index]).collect();
         let mut rows = Vec::new();
         for setting in &settings {
             let case = contenders[setting.number as usize].case.clone().unwrap_or_default();
@@ -145,7 +146,7 @@ pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggr
         }
         mark_the_worst(&mut rows);
 
-        let candidate = contenders[numbers[0]].case.clone().unwrap_or_default().name;
+        let candidate = contenders[indices[0]].case.clone().unwrap_or_default().name;
         let assumptions = CaseAssumptions::from_cases(&settings, aggregate)?;
         tables.push(CaseTable { candidate, rows, assumptions });
     }
@@ -156,66 +157,66 @@ fn seconds(ns: u64) -> f64 {
     ns as f64 / 1e9
 }
 
-/// The name in the label of a case, which is `NAME` or `NAME:TARGET`.
+/// Returns the name part of a case label, which is `NAME` or `NAME:TARGET`.
 pub(super) fn name(label: &str) -> &str {
     label.split_once(':').map_or(label, |(name, _)| name)
 }
 
-/// The greatest value of each metric in the runs of a setting.
+/// Returns the maximum of each metric over a setting's runs.
 fn greatest<const N: usize>(aggregate: &Aggregate, setting: u32, metrics: [Metric; N]) -> io::Result<[Option<f64>; N]> {
-    let mut most = [None; N];
+    let mut maxima = [None; N];
     for run in aggregate.runs_of(setting) {
         let row = aggregate.row(run)?;
-        for (most, metric) in most.iter_mut().zip(&metrics) {
-            *most = most.iter().copied().chain(row.number(metric)).reduce(f64::max);
+        for (max, metric) in maxima.iter_mut().zip(&metrics) {
+            *max = max.iter().copied().chain(row.number(metric)).reduce(f64::max);
         }
     }
-    Ok(most)
+    Ok(maxima)
 }
 
 fn mark_the_worst(rows: &mut [CaseRow]) {
-    for at in 0..rows.len() {
-        let namesakes = || (0..rows.len()).filter(|other| rows[*other].name == rows[at].name);
+    for index in 0..rows.len() {
+        let same_name = || (0..rows.len()).filter(|other| rows[*other].name == rows[index].name);
         // On a tie, take the first row.
-        let worst = namesakes().rev().max_by(|a, b| rows[*a].compare_harm(&rows[*b]));
-        rows[at].tried = namesakes().count();
-        rows[at].worst = worst == Some(at);
+        let worst = same_name().rev().max_by(|a, b| rows[*a].compare_harm(&rows[*b]));
+        rows[index].tried = same_name().count();
+        rows[index].worst = worst == Some(index);
     }
 }
 
 impl CaseRow {
-    /// The share of the case's stale reads that missed only writes by the clients of other regions.
+    /// Returns the fraction of stale reads that missed only writes from clients in other regions.
     pub fn remote_fraction(&self) -> f64 {
         self.stale_remote as f64 / self.stale_total.max(1) as f64
     }
 
-    /// The failed operations of all clients. Earlier formats have only those of the worst region.
+    /// Returns the failed operations of all clients. Older formats count only the worst region.
     pub(crate) fn failures(&self) -> u64 {
         self.failed_in_all_regions.max(self.failed)
     }
 
     fn from_runs(setting: &Setting, label: &str, aggregate: &Aggregate) -> io::Result<CaseRow> {
         let spec = &setting.spec;
-        let number = spec.script.iter().position(|step| step.action.disturbs());
-        let first = number.map(|number| &spec.script[number]);
+        let step_index = spec.script.iter().position(|step| step.action.disturbs());
+        let first_fault = step_index.map(|step_index| &spec.script[step_index]);
         let mut row = CaseRow {
             setting: setting.number as usize,
             name: name(label).into(),
-            target: first.and_then(|step| target(&step.action)).unwrap_or_default(),
-            lasts_s: number
-                .and_then(|at| Timeline::of(spec, &NameTable::of(spec)).lasts(at))
+            target: first_fault.and_then(|step| target(&step.action)).unwrap_or_default(),
+            lasts_s: step_index
+                .and_then(|index| Timeline::of(spec, &NameTable::of(spec)).lasts(index))
                 .map(|length| length.as_secs()),
-            in_turn: first.is_some_and(|step| step.in_turn.is_some()),
+            in_turn: first_fault.is_some_and(|step| step.in_turn.is_some()),
             sample: 1,
             ..CaseRow::default()
         };
         for run in aggregate.runs_of(setting.number) {
-            let numbers = aggregate.row(run)?;
+            let run_row = aggregate.row(run)?;
             row.seeds += 1;
-            row.sample = row.sample.max(numbers.sample());
+            row.sample = row.sample.max(run_row.sample());
             row.may_converge |=
-                numbers.number(&Metric::DivergentKeysEnd) > numbers.number(&Metric::DivergentKeysLasting);
-            if let Some(timeline) = &numbers.course {
+                run_row.number(&Metric::DivergentKeysEnd) > run_row.number(&Metric::DivergentKeysLasting);
+            if let Some(timeline) = &run_row.course {
                 row.add(timeline);
             }
         }
@@ -276,20 +277,20 @@ impl CaseRow {
         self.add_phases(timeline);
     }
 
-    /// Keeps the highest P99 and the stalest reads of any region from the fault on.
+    /// Tracks the highest P99 and stale-read rate of any region since the start of the fault.
     fn add_phases(&mut self, timeline: &RegionTimeline) {
         let is_fault_free = timeline.faults.is_empty();
         let fault_window = if is_fault_free { "all" } else { "during" };
-        let few = if self.sample > 1 { SAMPLED_FEW } else { READS_FEW };
+        let min_reads = if self.sample > 1 { SAMPLED_FEW } else { READS_FEW };
         for phase in timeline.windows() {
             if !is_fault_free && ["all", "before"].contains(&phase.window.as_str()) {
                 continue;
             }
             if phase.operations >= READS_FEW || phase.window == "during" {
-                for (most, ns) in [(&mut self.read_p99_ms, phase.read_p99), (&mut self.write_p99_ms, phase.write_p99)] {
+                for (max, ns) in [(&mut self.read_p99_ms, phase.read_p99), (&mut self.write_p99_ms, phase.write_p99)] {
                     let Some(ns) = ns else { continue };
                     let ms = with_six_decimals(ns as f64 / 1e6);
-                    *most = Some(most.map_or(ms, |most| most.max(ms)));
+                    *max = Some(max.map_or(ms, |max| max.max(ms)));
                 }
             }
             let worst = match phase.window.as_str() {
@@ -297,28 +298,29 @@ impl CaseRow {
                 "recovery" => &mut self.stale_in_recovery,
                 _ => continue,
             };
-            // A busy region without stale reads must not hide those of a quiet one.
-            let is_shown = timeline.windows().any(|other| other.window == phase.window && other.reads >= few);
-            let counts = phase.reads >= few || (is_shown && phase.stale > 0);
+            // A busy region with no stale reads must not hide the stale reads of a quiet region.
+            let is_shown = timeline.windows().any(|other| other.window == phase.window && other.reads >= min_reads);
+            let is_relevant = phase.reads >= min_reads || (is_shown && phase.stale > 0);
             let reads = StaleReads { stale: phase.stale, reads: phase.reads };
-            if counts && worst.is_none_or(|worst| reads.fraction() >= worst.fraction()) {
+            if is_relevant && worst.is_none_or(|worst| reads.fraction() >= worst.fraction()) {
                 *worst = Some(reads);
             }
         }
     }
 
-    /// Records the writes that got no hint, and how soon a repair must run for no delete among them to be undone.
+    /// Records the unhinted writes, and how soon a repair must run to keep deletes among them from being undone.
     fn add_repair(&mut self, spec: &Spec, unhinted: u64) {
         // If the node is replaced or leaves, the new owner receives the unhinted writes with the ranges.
-        let is_succeeded = spec.script.iter().any(|step| matches!(step.action, Action::Replace(_) | Action::Leave(_)));
-        if unhinted == 0 || is_succeeded {
+        let has_new_owner = spec.script.iter().any(|step| matches!(step.action, Action::Replace(_) | Action::Leave(_)));
+        if unhinted == 0 || has_new_owner {
             return;
         }
         self.unhinted_writes = unhinted;
         if let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes {
             let name_table = NameTable::of(spec);
             let timeline = Timeline::of(spec, &name_table);
-            let outage = (0..spec.script.len()).filter_map(|at| timeline.lasts(at)).max().unwrap_or_default().as_secs();
+            let outage =
+                (0..spec.script.len()).filter_map(|index| timeline.lasts(index)).max().unwrap_or_default().as_secs();
             self.tombstones_last_s = Some(keep.as_secs());
             self.repair_within_s = Some((keep.as_secs() - outage).max(0.0));
         }
@@ -332,11 +334,11 @@ impl CaseRow {
 fn harm_rank(row: &CaseRow) -> (u64, f64, f64) {
     let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
     let [stale, p99] =
-        [stale, [row.read_p99_ms, row.write_p99_ms]].map(|two| two.into_iter().flatten().fold(0.0, f64::max));
+        [stale, [row.read_p99_ms, row.write_p99_ms]].map(|pair| pair.into_iter().flatten().fold(0.0, f64::max));
     (row.failures().saturating_mul(row.sample), stale, p99)
 }
 
-/// Names the nodes, racks or regions that a fault hits.
+/// Describes the nodes, racks or regions that a fault targets.
 fn target(action: &Action) -> Option<String> {
     let Selector(parts) = match action {
         Action::Crash(crash) => &crash.nodes,

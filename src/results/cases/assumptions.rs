@@ -1,4 +1,4 @@
-//! The assumptions behind the numbers in a table of cases.
+//! Collects the modelling assumptions that are reported with a case table.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -18,17 +18,19 @@ record! {
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct CaseAssumptions {
-        /// The keys of the groups of clients in words, such as `10,000 keys, equally likely`.
+        /// A description of each client group's keys, such as `10,000 keys, equally likely`.
         pub keys: Vec<String>,
-        /// Of the busiest disk or CPU in the case without faults: 0 if requests take neither, and null without such a case.
+        /// The utilization of the busiest disk or CPU in the fault-free case. It is 0 if requests use neither, and
+        /// null if there is no such case.
         pub utilization: Option<f64> [Rounded],
-        /// Whether any clients send nothing while they wait.
+        /// Whether any clients are closed-loop, and so send nothing while they wait for a response.
         pub closed_clients: bool,
-        /// Whether data moves without costing disk time.
+        /// Whether data is streamed between nodes without using disk time.
         pub free_streams: bool,
-        /// Whether some clients know at once which nodes a fault keeps them from. This and the next field exist since format 14.
+        /// Whether some clients learn immediately which nodes a fault makes unreachable. This and the next field
+        /// exist since format 14.
         pub failures_known_at_once: bool [Sparse],
-        /// Whether a crash takes the writes that its nodes have not flushed.
+        /// Whether crashed nodes lose their unflushed writes.
         pub loses_unflushed_writes: bool [Sparse],
     }
 }
@@ -42,8 +44,9 @@ impl CaseAssumptions {
         let fault_free = cases.iter().find(|case| case.spec.script.is_empty());
         let mut utilization = None;
         if let Some(fault_free) = fault_free {
-            let shares = greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])?;
-            utilization = Some(shares.into_iter().flatten().fold(0.0, f64::max));
+            let utilizations =
+                greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])?;
+            utilization = Some(utilizations.into_iter().flatten().fold(0.0, f64::max));
         }
 
         let mut changes_membership = false;
@@ -72,8 +75,8 @@ fn keys(group: &ClientGroup) -> String {
     match (&group.arrival, &group.keys) {
         (Arrival::Trace(_), _) => "the keys of a trace".into(),
         (_, KeyChoice::Uniform(_) | KeyChoice::Sequential(_)) => format!("{}, equally likely", keys()),
-        (_, KeyChoice::Zipf(law)) if group.scrambled => format!("{}, scrambled Zipf {}", keys(), law.exponent),
-        (_, KeyChoice::Zipf(law) | KeyChoice::Latest(law)) => format!("{}, Zipf {}", keys(), law.exponent),
+        (_, KeyChoice::Zipf(zipf)) if group.scrambled => format!("{}, scrambled Zipf {}", keys(), zipf.exponent),
+        (_, KeyChoice::Zipf(zipf) | KeyChoice::Latest(zipf)) => format!("{}, Zipf {}", keys(), zipf.exponent),
         (_, KeyChoice::Hot(hot)) => format!("{}, {} of them hot", keys(), with_commas(hot.hot.into())),
         (_, KeyChoice::New) => "new keys".into(),
         (_, KeyChoice::Only(names)) => pluralize(names.len(), "key"),

@@ -7,14 +7,14 @@ use crate::scenario::source::Memory;
 use crate::scenario::sweep::written_name;
 
 impl SweepFiles {
-    /// Whether an axis sets only fields of this name.
+    /// Returns whether `axis` sets only fields named `field`.
     pub(crate) fn axis_varies(&self, axis: &str, field: &str) -> bool {
         let source = Memory::new("scenario.jsonc", &self.scenario);
         let base = Draft::read(&source, self.origin.overrides()).ok().and_then(|draft| draft.base());
         base.iter().flat_map(|base| &base.sweep.axes).filter(|declared| declared.name.0 == written_name(axis)).any(
             |axis| {
-                let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
-                let paths: Vec<_> = of_points.chain(axis.path.as_deref()).collect();
+                let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
+                let paths: Vec<_> = point_paths.chain(axis.path.as_deref()).collect();
                 !paths.is_empty() && paths.iter().all(|path| path.rsplit('.').next() == Some(field))
             },
         )

@@ -1,4 +1,4 @@
-//! Builds the shell commands that repeat a run.
+//! Builds the shell commands that reproduce a run.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use crate::scenario::Setting;
 use crate::scenario::swarm::{Additions, BUILT_IN};
 use crate::scenario::sweep::describe;
 
-/// The command that reproduces what `check` found with a seed.
+/// Returns the command that reproduces what `check` found with `seed`.
 pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     match additions {
         Additions::Expectation => check_of_seed(file, additions, set, seed),
@@ -15,23 +15,24 @@ pub fn of_seed(file: &str, additions: Additions, set: &[(String, String)], seed:
     }
 }
 
-/// The command that checks one seed. Unlike `run`, it shows every harm and cannot be blocked by earlier results.
+/// Returns the command that checks one seed. Unlike `run`, it shows every harm and cannot be blocked by existing
+/// results.
 pub(crate) fn check_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let as_is = if additions == Additions::Expectation { " --as-is" } else { "" };
     format!("dynamo-sim check{}{as_is} --seeds {seed}..{seed}{}", argument(file), assignments(set))
 }
 
-/// The command that shrinks the failure which `check` found with a seed.
+/// Returns the command that shrinks the failure `check` found with `seed`.
 pub(crate) fn shrink_of_seed(file: &str, additions: Additions, set: &[(String, String)], seed: u64) -> String {
     let chaos = if additions == Additions::Chaos { " --chaos" } else { "" };
     format!("dynamo-sim shrink{}{chaos} --seed {seed}{}", argument(file), assignments(set))
 }
 
-/// The command that repeats a stored run. Results record the hash of their policies, and not the file.
+/// Returns the command that replays a stored run. The policy file is a placeholder, since results record only hashes.
 pub(crate) fn replay(directory: &Path, manifest: &ManifestFile, setting: Option<usize>, seed: u64) -> String {
     let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
     let setting = setting.map_or(String::new(), |setting| format!(" --setting {setting}"));
-    // The closing slash tells a directory from an example of the same name.
+    // The trailing slash distinguishes a directory from an example of the same name.
     let directory = if directory.as_os_str().is_empty() { "DIR".into() } else { directory.join("") };
     format!("dynamo-sim{policies} replay {}{setting} --seed {seed}", quoted(&directory.to_string_lossy()))
 }
@@ -40,12 +41,12 @@ fn argument(file: &str) -> String {
     if file == BUILT_IN { String::new() } else { format!(" {}", quoted(file)) }
 }
 
-/// The `--set` options of the command line.
+/// Formats overrides as `--set` options.
 pub fn assignments(set: &[(String, String)]) -> String {
     set.iter().map(|(path, value)| format!(" --set {}", quoted(&format!("{path}={value}")))).collect()
 }
 
-/// A path or an assignment as one argument of a shell command.
+/// Quotes a path or assignment as a single shell argument.
 pub fn quoted(word: &str) -> String {
     // A leading dash would be parsed as an option.
     if word.starts_with('-') && word != "-" {
@@ -54,13 +55,14 @@ pub fn quoted(word: &str) -> String {
     if cfg!(windows) { quoted_for_windows(word) } else { quoted_for_unix(word) }
 }
 
-/// `cmd` knows only double quotes. Text that a shell would interpret within those gets the single quotes of PowerShell.
+/// Uses double quotes, the only kind `cmd` supports. Text that a shell would expand inside them gets PowerShell's
+/// single quotes.
 fn quoted_for_windows(word: &str) -> String {
     if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:+".contains(c)) {
         return word.to_string();
     }
     if !word.contains(|c: char| c.is_control() || "\"$`%!“”„".contains(c)) {
-        // A backslash would escape the closing quote, and a slash ends a directory just as well.
+        // A trailing backslash would escape the closing quote, so use the equivalent slash.
         return match word.strip_suffix('\\') {
             Some(directory) => format!("\"{directory}/\""),
             None => format!("\"{word}\""),
@@ -69,7 +71,7 @@ fn quoted_for_windows(word: &str) -> String {
 
     let mut text = String::from("'");
     for c in word.chars() {
-        // PowerShell takes each of these for a single quote.
+        // PowerShell treats all of these as single quotes.
         if "'‘’‚‛".contains(c) {
             text.push(c);
         }
@@ -91,15 +93,15 @@ fn quoted_for_unix(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }
 
-/// The message that asks the user to choose one of the settings whose indices are in `many`.
-pub fn choices(settings: &[Setting], many: &[usize]) -> String {
+/// Formats a message asking the user to choose among the settings at `indices`.
+pub fn choices(settings: &[Setting], indices: &[usize]) -> String {
     const SHOWN: usize = 12;
-    let mut text = format!("{} settings; choose one with --setting or --where:", many.len());
-    for setting in many.iter().take(SHOWN).map(|at| &settings[*at]) {
+    let mut text = format!("{} settings; choose one with --setting or --where:", indices.len());
+    for setting in indices.iter().take(SHOWN).map(|index| &settings[*index]) {
         text.push_str(&format!("\n  --setting {}  {}", setting.number, describe(&setting.values)));
     }
-    if many.len() > SHOWN {
-        text.push_str(&format!("\n  … and {} more", many.len() - SHOWN));
+    if indices.len() > SHOWN {
+        text.push_str(&format!("\n  … and {} more", indices.len() - SHOWN));
     }
     text
 }

@@ -1,4 +1,4 @@
-//! How many random faults of each kind the runs had, in words.
+//! Describes how many random faults of each kind the runs had.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,10 +9,10 @@ use crate::scenario::build::{run_config, suppresses_faults};
 use crate::scenario::files::Files;
 use crate::scenario::spec::Spec;
 
-/// Random faults are counted in at most this many seeds, since each count configures a run.
+/// The maximum number of seeds whose faults are counted, since each seed requires building a run configuration.
 const COUNTED_SEEDS_MAX: usize = 100;
 
-/// The nouns of random faults: the classes of `chaos`, and the causes in `failures`.
+/// The key, singular and plural of each fault class in `chaos` and each cause in `failures`.
 const NOUNS: [(&str, &str, &str); 14] = [
     ("crash", "crash", "crashes"),
     ("pause", "pause", "pauses"),
@@ -34,18 +34,19 @@ pub(super) fn is_random(spec: &Spec) -> bool {
     spec.duration.is_some() && (spec.chaos.is_some() || spec.failures.is_some())
 }
 
-/// The kind of a step that was drawn, as [`NOUNS`] has it. `failures` names its steps by their cause.
-fn kind(step: &Step, is_of_chaos: bool) -> Option<&str> {
+/// Returns the [`NOUNS`] key of a generated step. Steps from `failures` are named after their cause.
+fn kind(step: &Step, is_chaos: bool) -> Option<&str> {
     match &step.action {
-        Built::Fault(fault) if is_of_chaos => Some(fault.name()),
+        Built::Fault(fault) if is_chaos => Some(fault.name()),
         Built::Fault(_) if step.turn.is_none() => Some(step.name.as_ref()?.rsplit_once('-')?.0),
-        Built::Admin { command: Admin::Join(_), .. } if is_of_chaos => Some("join"),
-        Built::Admin { command: Admin::Leave(_), .. } if is_of_chaos => Some("leave"),
+        Built::Admin { command: Admin::Join(_), .. } if is_chaos => Some("join"),
+        Built::Admin { command: Admin::Leave(_), .. } if is_chaos => Some("leave"),
         _ => None,
     }
 }
 
-/// `random faults per run: 0–2 crashes (none in 2 of 3 seeds), …`. A class that is on is named even if it drew nothing.
+/// Formats a line such as `random faults per run: 0–2 crashes (in 1 of 3 seeds), …`. Enabled classes are listed even
+/// if they produced no faults.
 pub(super) fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
     let spec = *specs.iter().find(|spec| is_random(spec))?;
     let counted_seeds = &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)];
@@ -78,7 +79,7 @@ pub(super) fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<Str
     Some(text)
 }
 
-/// The values of `chaos.down_at_once` that suppressed a fault in some setting.
+/// Returns the values of `chaos.down_at_once` that suppressed a fault in some setting.
 fn reached_limits(specs: &[&Spec], seeds: &[u64], files: &Files) -> BTreeSet<u32> {
     let mut limits = BTreeSet::new();
     let mut checked: Vec<&Spec> = Vec::new();
@@ -95,14 +96,14 @@ fn reached_limits(specs: &[&Spec], seeds: &[u64], files: &Files) -> BTreeSet<u32
     limits
 }
 
-/// How many faults of each kind each seed draws.
+/// Counts the generated faults by kind and seed.
 fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<String, Vec<u64>>> {
     let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
     let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), vec![0; seeds.len()])));
     for (index, seed) in seeds.iter().enumerate() {
         let built = run_config(spec, *seed, files).ok()?;
-        for (number, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
-            if let Some(kind) = kind(step, number >= built.script_steps as usize) {
+        for (step_index, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
+            if let Some(kind) = kind(step, step_index >= built.script_steps as usize) {
                 counts.entry(kind.into()).or_insert_with(|| vec![0; seeds.len()])[index] += 1;
             }
         }
@@ -110,17 +111,17 @@ fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<St
     Some(counts)
 }
 
-/// Such as `0–3 crashes (in 4 of 10 seeds)`.
+/// Formats a range of counts, such as `0–3 crashes (in 4 of 10 seeds)`.
 fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
-    let least = *by_seed.iter().min()?;
-    let most = *by_seed.iter().max()?;
-    let seeds_with = by_seed.iter().filter(|count| **count > 0).count();
-    Some(match (least, most) {
+    let min = *by_seed.iter().min()?;
+    let max = *by_seed.iter().max()?;
+    let affected_seeds = by_seed.iter().filter(|count| **count > 0).count();
+    Some(match (min, max) {
         (0, 0) => format!("no {plural}"),
         (1, 1) => format!("1 {singular}"),
-        (0, _) => format!("0–{} {plural} (in {seeds_with} of {} seeds)", with_commas(most), by_seed.len()),
-        _ if least == most => format!("{} {plural}", with_commas(most)),
-        _ => format!("{}–{} {plural}", with_commas(least), with_commas(most)),
+        (0, _) => format!("0–{} {plural} (in {affected_seeds} of {} seeds)", with_commas(max), by_seed.len()),
+        _ if min == max => format!("{} {plural}", with_commas(max)),
+        _ => format!("{}–{} {plural}", with_commas(min), with_commas(max)),
     })
 }
 

@@ -1,4 +1,4 @@
-//! Why stored results, shards or journals cannot be used.
+//! Errors from reading stored results, shards and journals.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -7,11 +7,11 @@ use super::manifest::{FORMAT, MANIFEST};
 use super::provenance::Build;
 use crate::encoding::Mismatch;
 
-/// What is wrong with a stored file or directory.
+/// An error in a stored file or directory.
 #[derive(Debug)]
 pub(crate) struct StoredError {
     pub path: PathBuf,
-    /// The line number, counted from 1.
+    /// The 1-based line number.
     pub line: Option<u64>,
     pub cause: Box<Cause>,
 }
@@ -32,7 +32,7 @@ pub(crate) enum Cause {
     NoFileName(String),
     /// The file's hash does not match the one in the manifest.
     Edited,
-    /// The manifest's hash of itself does not match.
+    /// The manifest does not match its own hash.
     Unsealed,
     Overwritten,
     LaterResults {
@@ -60,10 +60,10 @@ pub(crate) enum Cause {
     },
     ChangedMeanwhile,
     DuplicateRun,
-    /// The journal belongs to different runs; the text says how they differ.
+    /// The journal belongs to different runs. The string describes the difference.
     OtherRuns(String),
     DrillsWithoutJournal,
-    /// Each text says which settings that side of a comparison has.
+    /// The two sides of a comparison share no setting. Each string describes one side's settings.
     NoCommonSetting {
         old: String,
         new: String,
@@ -92,7 +92,7 @@ pub(crate) enum Cause {
     SameShard {
         as_at: PathBuf,
     },
-    /// The shards `numbers`, out of a total of `of`, are in none of the directories.
+    /// The shards `numbers`, out of `total`, are in none of the directories.
     MissingShards {
         numbers: Vec<u32>,
         of: u32,
@@ -110,7 +110,7 @@ impl Cause {
     }
 }
 
-/// For `map_err`: wraps an I/O error with the file's path.
+/// Returns a `map_err` closure that attaches `path` to an I/O error.
 pub(crate) fn system(path: &Path) -> impl Fn(std::io::Error) -> StoredError {
     move |error| Cause::System(error).at(path)
 }
@@ -168,7 +168,9 @@ impl fmt::Display for Cause {
             Cause::IsShard => f.write_str("is a shard of a sweep; `merge` joins it with the others"),
             Cause::NoManifest => write!(f, "has results without their {MANIFEST}; {AGAIN}"),
             Cause::Unreadable(error) => write!(f, "cannot be read: {error}"),
-            Cause::TooManyDirectories(most) => write!(f, "has more than {most} directories; name that of the results"),
+            Cause::TooManyDirectories(limit) => {
+                write!(f, "has more than {limit} directories; name that of the results")
+            }
             Cause::NoJournal => f.write_str("is not the journal of a sweep"),
             Cause::LaterJournal { program, format } => {
                 write!(f, "is a journal of format {format}, which this program cannot read; use {program} or later")
@@ -180,7 +182,7 @@ impl fmt::Display for Cause {
             Cause::DamagedAt { byte } => write!(f, "the line at byte {byte} is damaged"),
             Cause::ChangedMeanwhile => f.write_str("was changed while it was read"),
             Cause::DuplicateRun => f.write_str("the run is a duplicate"),
-            Cause::OtherRuns(why) => f.write_str(why),
+            Cause::OtherRuns(reason) => f.write_str(reason),
             Cause::DrillsWithoutJournal => {
                 f.write_str("drills are compared by journal.jsonl, which these lack; run them again")
             }
@@ -194,18 +196,18 @@ impl fmt::Display for Cause {
             ),
             Cause::NoFinishedRun => f.write_str("holds no finished run"),
             Cause::InvalidSeeds { from, to } => write!(f, "has the seeds {from}..{to}, which is not a valid range"),
-            Cause::MissingRuns { missing, all } => write!(f, "{missing} of {all} runs are missing"),
-            Cause::OtherBuild { found, first, of_first } => write!(
+            Cause::MissingRuns { missing, all: total } => write!(f, "{missing} of {total} runs are missing"),
+            Cause::OtherBuild { found, first, of_first: first_build } => write!(
                 f,
-                "it was written by {found}, and {} by {of_first}; runs of different builds cannot be joined",
+                "it was written by {found}, and {} by {first_build}; runs of different builds cannot be joined",
                 first.display()
             ),
             Cause::OtherDivision { found, first } => {
                 write!(f, "it is one of {found} shards, but the first is one of {first}")
             }
-            Cause::SameShard { as_at } => write!(f, "the same shard as {}", as_at.display()),
-            Cause::MissingShards { numbers, of } => {
-                let shards: Vec<String> = numbers.iter().map(|number| format!("{number}/{of}")).collect();
+            Cause::SameShard { as_at: other_path } => write!(f, "the same shard as {}", other_path.display()),
+            Cause::MissingShards { numbers, of: total } => {
+                let shards: Vec<String> = numbers.iter().map(|number| format!("{number}/{total}")).collect();
                 write!(f, "shards are missing: {}", shards.join(", "))
             }
             Cause::NoDirectory => f.write_str("no directory was given"),

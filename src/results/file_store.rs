@@ -1,4 +1,4 @@
-//! Where the files of results are: in memory or in a directory.
+//! Uniform read access to result files, whether in memory or in a directory.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
@@ -31,7 +31,7 @@ impl Store {
         }
     }
 
-    /// The path by which error messages name a file.
+    /// Returns the path to show for a file in error messages.
     pub fn path_of(&self, name: &str) -> PathBuf {
         self.path().unwrap_or(Path::new("")).join(name)
     }
@@ -70,7 +70,7 @@ impl Store {
         dynamo_sim_data::json_text::parse(&self.bytes(name)?).map_err(|error| Cause::Json(error).at(self.path_of(name)))
     }
 
-    /// The value that the JSON of this file encodes.
+    /// Decodes `json`, attributing any error to the file `name`.
     pub fn decoded<T: Encoded>(&self, name: &str, json: &Json) -> Result<T, StoredError> {
         T::decode(json).map_err(|mismatch| Cause::Mismatch(mismatch).at(self.path_of(name)))
     }

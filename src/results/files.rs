@@ -9,7 +9,7 @@ pub use dynamo_sim_data::json_text::pretty;
 use super::untrusted::{self, PARTIAL};
 use crate::kernel::sort;
 
-/// Why results could not be written.
+/// An error writing results.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OutputError {
     /// The file or directory that could not be written.
@@ -30,35 +30,36 @@ impl std::error::Error for OutputError {}
 /// since the rename would replace it.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write_new(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
     if is_stream(path) { fs::write(path, bytes).map_err(failed(path)) } else { replace(path, bytes) }
 }
 
 fn is_stream(path: &Path) -> bool {
-    // `/dev/stdout` is a link, to a regular file if the output is redirected. Anybody can put links into `/dev/shm`.
-    let is_descriptor = ["/dev", "/dev/fd", "/proc/self/fd"].iter().any(|of| path.parent() == Some(Path::new(of)));
+    // `/dev/stdout` is a symlink, possibly to a regular file if redirected. `/dev/shm` is excluded because anyone can
+    // create links there.
+    let is_descriptor = ["/dev", "/dev/fd", "/proc/self/fd"].iter().any(|dir| path.parent() == Some(Path::new(dir)));
     path.symlink_metadata().is_ok_and(|meta| !meta.is_file() && !meta.is_dir() && (is_descriptor || !meta.is_symlink()))
 }
 
-/// For `map_err`: wraps an I/O error with the file's path.
+/// Returns a `map_err` closure that attaches `path` to an I/O error.
 pub(crate) fn failed(path: &Path) -> impl Fn(io::Error) -> OutputError {
     move |error| OutputError { path: path.into(), reason: error.to_string() }
 }
 
-/// Writes a file whose name the program has chosen. Unlike [`write_new`], it also replaces a pipe or a device.
+/// Writes a file whose name the program chose. Unlike [`write_new`], this also replaces a pipe or device.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), OutputError> {
     publish(&partial(path), path, stage(path, bytes))
 }
 
-/// A file that is not written yet.
+/// A file waiting to be written.
 pub(crate) struct NewFile {
     pub path: PathBuf,
     pub bytes: Vec<u8>,
 }
 
-/// Writes files that belong together. None appears before all are on disk, so a full disk leaves no file that would
-/// block the next attempt.
+/// Writes a group of files. None is published until all are on disk, so a full disk leaves no file that would block
+/// the next attempt.
 pub(crate) fn write_together(files: &[NewFile]) -> Result<(), OutputError> {
     let (streams, files): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_stream(&file.path));
     let staged: Result<Vec<_>, _> =
@@ -86,7 +87,7 @@ pub(crate) fn is_provisional(path: &Path) -> bool {
         .is_ok_and(|copy| untrusted::read(path, copy.len()).is_ok_and(|bytes| bytes == copy))
 }
 
-/// The name of a file while it is written.
+/// Returns the temporary path used while `path` is being written.
 fn partial(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(PARTIAL);
@@ -108,12 +109,12 @@ pub(super) fn reopen(path: &Path) -> io::Result<fs::File> {
     file.seek(SeekFrom::End(0)).map(|_| file)
 }
 
-/// Removes a file or a link, if there is one.
+/// Removes a file or link if it exists.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
     fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
-/// Makes a directory beside results, whose name the program has chosen.
+/// Creates a directory next to results, under a name the program chose. Rejects a symlink.
 pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
     if path.is_symlink() {
         return Err(io::Error::other("a link is in the way; remove it, or name another directory with --out"));
@@ -131,17 +132,17 @@ pub(super) fn publish(partial: &Path, path: &Path, written: std::io::Result<fs::
     })
 }
 
-/// Whether a directory with this entry still counts as empty: a file that was never finished, or one that a file manager
-/// or git leaves in any directory.
+/// Returns whether a directory containing this entry still counts as empty. This holds for unfinished files, and for
+/// those that file managers or git leave in any directory.
 pub(crate) fn is_negligible(name: &str) -> bool {
     name.ends_with(PARTIAL)
         || [".DS_Store", ".directory", ".gitignore", ".gitkeep", "Thumbs.db", "desktop.ini"].contains(&name)
 }
 
-/// The names of a directory's entries, sorted because the operating system returns them in no fixed order.
+/// Returns the names of a directory's entries, sorted because the operating system's order is unspecified.
 ///
 /// # Errors
-/// The directory cannot be read.
+/// Fails if the directory cannot be read.
 #[expect(clippy::disallowed_methods, reason = "here the order is made")]
 pub fn sorted_entries(path: &Path) -> std::io::Result<Vec<String>> {
     let mut names = Vec::new();

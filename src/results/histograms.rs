@@ -1,5 +1,5 @@
-//! The latencies of successful operations in bins that follow their distribution: `histograms.csv` of a sweep, and the
-//! same from `latency.hlog` of a run.
+//! Groups the latencies of successful operations into adaptive bins. A sweep stores them in `histograms.csv`; for a
+//! single run they are derived from `latency.hlog`.
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
@@ -20,42 +20,46 @@ const COLUMNS: [&str; 5] = ["setting", "op", "from_ms", "to_ms", "count"];
 /// of the remaining operations, or before its width exceeds a fifth of its latency. This preserves tails and gaps in
 /// about a hundred bins instead of thousands of cells.
 fn rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
-    let mut left: u64 = cells.iter().map(|(_, count)| count).sum();
+    let mut remaining: u64 = cells.iter().map(|(_, count)| count).sum();
     let mut rows = Vec::new();
     let mut cells = cells.iter().peekable();
     while let Some(&(from, mut count)) = cells.next() {
         let mut to = from;
-        while let Some((next, more)) = cells.next_if(|(next, _)| count < left / 10 && *next <= from + from / 5) {
+        while let Some((next, next_count)) =
+            cells.next_if(|(next, _)| count < remaining / 10 && *next <= from + from / 5)
+        {
             to = *next;
-            count += more;
+            count += next_count;
         }
-        left -= count;
+        remaining -= count;
         let [from, to] = [from, to].map(|ns| decimal(ns as f64 / 1e6));
         rows.push(vec![setting.to_string(), op.into(), from, to, count.to_string()]);
     }
     rows
 }
 
-/// `histograms.csv`: the operations of all seeds together.
+/// Builds `histograms.csv`, pooling the operations of all seeds.
 pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec<u8>) {
-    let mut all = vec![texts(&COLUMNS)];
+    let mut table = vec![texts(&COLUMNS)];
     for setting in loaded.settings.iter().map(|setting| setting.number) {
-        for (&(kind, outcome), histogram) in aggregate.distributions(setting).into_iter().flat_map(|all| &all.latency) {
+        for (&(kind, outcome), histogram) in
+            aggregate.distributions(setting).into_iter().flat_map(|pooled| &pooled.latency)
+        {
             if outcome == 0 && OpClass::ALL[kind] != MetricOp::Ops.into() {
                 let cells = histogram.cells.iter().map(|(cell, count)| (Histogram::<11>::least(*cell), *count));
-                all.extend(rows(setting, OpClass::ALL[kind].as_str(), &cells.collect::<Vec<_>>()));
+                table.extend(rows(setting, OpClass::ALL[kind].as_str(), &cells.collect::<Vec<_>>()));
             }
         }
     }
-    (OF_SWEEP, csv(all))
+    (OF_SWEEP, csv(table))
 }
 
 /// Builds the table of `histograms.csv` for a single run, from the run's stored histograms.
 pub(super) fn of_run(store: &Store) -> Result<Table, StoredError> {
     let path = store.path_of(OF_RUN);
-    let mut all = vec![texts(&COLUMNS)];
+    let mut table = vec![texts(&COLUMNS)];
     for (tag, cells) in buckets_by_tag(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&path))? {
-        all.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
+        table.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
     }
-    Table::parse(&path, &csv(all), |_| true)
+    Table::parse(&path, &csv(table), |_| true)
 }

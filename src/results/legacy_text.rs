@@ -1,5 +1,5 @@
-//! Reads what earlier formats stored only in sentences. The phrases are those of stored files, and stay however today's
-//! sentences are worded.
+//! Recovers structured data that older formats stored only as sentences. The phrases must match stored files, so they
+//! must not change when current messages are reworded.
 
 use super::summary::expectation_words::ExpectationWords;
 use super::summary::{SummaryOfRun, SummaryOfSweep};
@@ -7,8 +7,8 @@ use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds, NoticeSubject};
 
-/// What `--by` may have been, the likeliest first, from the order of an answer before format 13. A metric is named with its
-/// direction, and an axis without.
+/// Returns the possible values of `--by`, most likely first, given the `order` of a recommendation before format 13.
+/// A metric includes its direction; an axis does not.
 pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &str> {
     let is_by_cost = order.starts_with("lowest N, then lowest R+W");
     let order = order.split(", then").next().filter(|order| !is_by_cost && !order.is_empty());
@@ -16,7 +16,7 @@ pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &st
     order.into_iter().chain(axis)
 }
 
-/// Recognizes notices up to version 0.6, which stored no kinds.
+/// Classifies notices from versions up to 0.6, which stored no kinds.
 pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a String>) -> NoticeKinds {
     let mut kinds = NoticeKinds::default();
     for text in notices {
@@ -74,7 +74,7 @@ fn subject_from_legacy_text(text: &str) -> Option<NoticeSubject> {
     }
 }
 
-/// Adds the fields that a run's summary before format 15 has only in its sentences.
+/// Fills in the fields that run summaries before format 15 have only as text.
 pub(super) fn add_run_fields_from_legacy_text(run: &mut SummaryOfRun) {
     add_subjects_from_legacy_text(&mut run.notice_kinds, &run.notices);
     for expectation in &mut run.expect {
@@ -83,7 +83,7 @@ pub(super) fn add_run_fields_from_legacy_text(run: &mut SummaryOfRun) {
     }
 }
 
-/// Adds the fields that a sweep's summary before format 15 has only in its sentences.
+/// Fills in the fields that sweep summaries before format 15 have only as text.
 pub(super) fn add_sweep_fields_from_legacy_text(sweep: &mut SummaryOfSweep) {
     let setting_notices = sweep.settings.iter().flat_map(|setting| &setting.notices);
     add_subjects_from_legacy_text(&mut sweep.notice_kinds, sweep.notices.iter().chain(setting_notices));
@@ -106,12 +106,12 @@ fn add_query_from_legacy_text(words: &mut ExpectationWords) {
     words.query = words.measure.split(", ").next().unwrap_or_default().into();
 }
 
-/// The decision on an expectation in results up to format 10.
+/// Recovers the decision on an expectation from results up to format 10.
 pub(crate) fn decision_from_legacy_text(verdict: Verdict, because: &str) -> Decision {
     if verdict == Verdict::Held && because.starts_with("not tested: ") { Decision::NotTested } else { verdict.into() }
 }
 
-/// The faults without an effect in journals up to format 13. If their list was truncated, its last item is no name.
+/// Extracts the ineffective faults from journals up to format 13. The last item of a truncated list is not a name.
 pub(crate) fn ineffective_faults_from_legacy_text(notices: &[String]) -> Vec<String> {
     let lists = notices.iter().filter_map(|text| text.strip_prefix("faults that had no effect: "));
     lists.flat_map(|names| names.split(", ")).map(String::from).collect()

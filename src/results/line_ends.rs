@@ -1,4 +1,4 @@
-//! Restores the original line ends of a file whose line ends were converted, as git does on Windows.
+//! Undoes line-ending conversion, such as git performs on Windows.
 
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
@@ -7,17 +7,17 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::untrusted;
 
-/// The line end with which the file has this hash.
+/// Returns the line ending with which the file matches `hash`.
 pub(super) fn original(path: &Path, hash: &str) -> Option<&'static str> {
     ["\n", "\r\n"].into_iter().find(|end| hash_with(path, end).is_ok_and(|found| found == hash))
 }
 
-/// Converts all line ends of `text` to `end`.
+/// Converts all line endings in `text` to `end`.
 pub(super) fn restored(text: &str, end: &str) -> String {
     text.replace("\r\n", "\n").replace('\n', end)
 }
 
-/// Gives a line of a journal its LF back. Returns the number of bytes that this removes.
+/// Converts a journal line's CRLF back to LF. Returns the number of bytes removed.
 pub(super) fn restore_line(line: &mut Vec<u8>) -> u64 {
     let is_converted = line.ends_with(b"\r\n");
     if is_converted {

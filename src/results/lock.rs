@@ -1,14 +1,14 @@
-//! Keeps two processes from writing into one directory of results.
+//! Prevents two processes from writing to the same results directory.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
 use super::files::reopen;
 
-/// Readers and later runs skip names with this ending, so the file of a killed process is harmless.
+/// Readers and later runs ignore `.partial` files, so a lock file left by a killed process is harmless.
 const LOCK_FILE: &str = "lock.partial";
 
-/// An exclusive lock on a directory. The system releases it when the process ends, however it ends.
+/// An exclusive lock on a directory. The operating system releases it even if the process is killed.
 #[derive(Debug)]
 pub(super) struct DirectoryLock {
     locked: Option<File>,
@@ -47,7 +47,7 @@ impl Drop for DirectoryLock {
         if let Some(path) = &self.lock_file {
             let _ = fs::remove_file(path);
         }
-        // Closing is not enough: a process that another thread is just starting has a copy of the open file.
+        // Closing is not enough: a child process that another thread is spawning holds a copy of the descriptor.
         if let Some(file) = &self.locked {
             let _ = file.unlock();
         }

@@ -1,4 +1,4 @@
-//! What `manifest.json` holds in every format: the origin of the runs, and the hashes of the files.
+//! The contents of `manifest.json` in every format: the provenance of the runs and the hashes of the files.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -12,14 +12,14 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
-/// The format that this program writes. `docs/results.md` lists what each one has added.
+/// The format that this program writes. `docs/reference/results.md` lists what each format added.
 pub(super) const FORMAT: u64 = 15;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
 
-/// Whether a manifest predates the hash of itself. Any field that format 1 lacks rules it out, so damage to the name of
-/// that hash cannot switch its check off.
+/// Returns whether a manifest is in format 1, which has no hash of itself. Any field unknown to format 1 rules this
+/// out, so corrupting the name of the hash field cannot disable the check.
 pub(super) fn is_of_format_1(manifest: &Json) -> bool {
     manifest.as_object().is_some_and(|fields| {
         fields.contains_key("files") && fields.keys().all(|field| FIRST_FIELDS.contains(&field.as_str()))
@@ -27,41 +27,41 @@ pub(super) fn is_of_format_1(manifest: &Json) -> bool {
 }
 
 record! {
-    /// The manifest of a directory of results.
+    /// The manifest of a results directory.
     #[derive(Clone, PartialEq, Debug, Default)]
     #[non_exhaustive]
     pub struct ManifestFile {
-        /// Formats 1 and 2 do not state theirs.
+        /// The format version; missing in formats 1 and 2.
         pub format: Option<u64> [Sparse],
-        /// Of the scenario and of what was set.
+        /// The hash of the scenario and its overrides.
         pub scenario_hash: String,
         /// Name and version of the program that simulated the runs.
         pub program: String,
-        /// The mark of what that program simulates and measures.
+        /// The build ID, which identifies what that program simulates and measures.
         pub build: Option<String> [Sparse],
-        /// The value of each override, by its path.
+        /// The value of each override, by path.
         pub set: Named<String> [Sparse],
-        /// Path and value of all overrides in order, if a path was set twice, which `set` cannot say. Since format 8.
+        /// All overrides in order, if a path was set twice, which `set` cannot represent. Since format 8.
         pub set_in_order: Vec<(String, String)> [Sparse],
-        /// The number of the shard from 1, and of how many.
+        /// The 1-based shard number and the shard count.
         pub shard: Option<(u32, u32)> [Sparse],
-        /// Those that any setting has.
+        /// The seeds that ran in at least one setting.
         pub seeds: Vec<u64>,
-        /// Of the runs, by setting and then by seed.
+        /// The run digests, ordered by setting and then seed.
         pub digests: Vec<String>,
-        /// The build that merged the runs of another.
+        /// The build that merged the runs, if a different build simulated them.
         pub merged_by: Option<String> [Sparse],
         /// The hash of each data file; null if they were not recorded.
         pub data: Option<Option<DataHashes>> [Sparse],
         /// The hash of the code of each policy in use.
         pub policies: DataHashes [Sparse],
-        /// If runs are missing.
+        /// Present if runs are missing.
         pub partial: Option<PartialRuns> [Sparse],
-        /// If seeds were added as they were needed.
+        /// Present if seeds were added adaptively.
         pub sampling: Option<SamplingRule> [Sparse],
-        /// The series and numbers that the runs have recorded on demand. Since format 10.
+        /// The series and metrics that the runs recorded on demand. Since format 10.
         pub recorded: Vec<String> [Sparse],
-        /// The options `--by` and `--show`, if there were any. Since format 13.
+        /// The `--by` and `--show` options, if any. Since format 13.
         pub(crate) request: Option<SummaryOptions> [Sparse],
         /// The hash of each other file.
         pub files: Named<String> [Sparse],
@@ -71,7 +71,7 @@ record! {
 }
 
 record! {
-    /// How many of the planned runs are there.
+    /// How many of the planned runs are present.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct PartialRuns {
@@ -81,14 +81,14 @@ record! {
 }
 
 record! {
-    /// How seeds were added.
+    /// The rule by which seeds were added.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct SamplingRule {
         rule: RuleName,
-        /// The precision that was asked for.
+        /// The requested precision.
         target: Option<f64> [Sparse],
-        /// The seeds of its first round.
+        /// The number of seeds in the first round.
         first: Option<usize> [Sparse],
         /// The first and the last seed that the budget allows.
         seeds: Option<(u64, u64)> [Sparse],
@@ -113,7 +113,7 @@ impl RuleName {
 }
 
 impl SamplingRule {
-    /// `None` for fixed seeds.
+    /// Returns `None` for fixed seeds.
     pub(super) fn from_sampling(sampling: Sampling, seeds: Option<(u64, u64)>) -> Option<SamplingRule> {
         match sampling {
             Sampling::Fixed => None,
@@ -136,43 +136,43 @@ impl SamplingRule {
 }
 
 impl ManifestFile {
-    /// The number of its format.
+    /// Returns the format version, inferring it for formats 1 and 2.
     pub(crate) fn format(&self) -> u64 {
         self.format.unwrap_or(if self.xxh3.is_none() { 1 } else { 2 })
     }
 
-    /// Path and value of each override, in the order in which they were applied.
+    /// Returns the path and value of each override, in the order applied.
     pub(crate) fn overrides(&self) -> &[(String, String)] {
         if self.set_in_order.is_empty() { &self.set.0 } else { &self.set_in_order }
     }
 
-    /// Whether these stored results prevent `runs` from being written to their directory.
+    /// Returns whether these stored results prevent `runs` from being written to their directory.
     #[cfg(feature = "cli")]
     pub(crate) fn is_in_the_way_of(&self, runs: &Provenance) -> bool {
         self.other_runs(runs).is_some() && !self.is_superseded_by(runs)
     }
 
-    /// Whether the manifest belongs to a sweep, rather than to a single run or a shard.
+    /// Returns whether the manifest belongs to a sweep, rather than a single run or a shard.
     pub(crate) fn is_of_a_sweep(&self) -> bool {
         self.files.get("runs.csv").is_some()
     }
 
-    /// Whether `choose` produced these results.
+    /// Returns whether `choose` produced these results.
     pub(crate) fn is_choice(&self) -> bool {
         SamplingRule::sampling(self.sampling.as_ref()) == Sampling::Choice
     }
 
-    /// The build that simulated the runs.
+    /// Returns the build that simulated the runs.
     pub(super) fn build(&self) -> Build {
-        let unmarked = match self.format() {
+        let default_id = match self.format() {
             1 => FIRST_RELEASE,
             2 => SECOND_RELEASE,
             _ => "unknown",
         };
-        Build { program: self.program.clone(), mark: self.build.as_deref().unwrap_or(unmarked).into() }
+        Build { program: self.program.clone(), mark: self.build.as_deref().unwrap_or(default_id).into() }
     }
 
-    /// Whether its `summary.json` lacks something that opening the results computes from their tables.
+    /// Returns whether `summary.json` lacks data that is computed from the tables when the results are opened.
     pub(crate) fn needs_upgrade(&self) -> bool {
         self.format() < 12
     }
@@ -181,14 +181,14 @@ impl ManifestFile {
         self.format() == FORMAT
     }
 
-    /// The data files and the policies; `None` if they were not recorded.
+    /// Returns the hashes of the data files and policies, or `None` if they were not recorded.
     fn inputs(&self) -> Option<DataHashes> {
         let mut data = self.data.clone().unwrap_or_else(|| (self.format() >= 3).then(DataHashes::new))?;
         data.extend(self.policies.iter().map(|(name, hash)| (format!("{HASH_PREFIX}{name}"), hash.clone())));
         Some(data)
     }
 
-    /// The origin of the runs.
+    /// Returns the provenance of the runs.
     pub(crate) fn provenance(&self) -> Provenance {
         let Build { program, mark } = self.build();
         let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seeds_run());
@@ -206,12 +206,12 @@ impl ManifestFile {
         }
     }
 
-    /// The first and the last seed that any setting has.
+    /// Returns the first and last seed that ran in any setting.
     pub(crate) fn seeds_run(&self) -> Option<(u64, u64)> {
         Some((*self.seeds.first()?, *self.seeds.last()?))
     }
 
-    /// Records the origin of the runs.
+    /// Stores the provenance of `runs` in the manifest.
     pub(super) fn record(&mut self, runs: &Provenance) {
         self.program = runs.header.program.clone();
         self.build = Some(runs.mark.clone());
@@ -234,16 +234,17 @@ impl ManifestFile {
         self.sampling = SamplingRule::from_sampling(runs.sampling, Some(runs.header.seeds));
     }
 
-    /// Whether the stored results are of the same scenario as `runs` but from another build. Never true for a later
+    /// Returns whether the stored results have the same scenario as `runs` but a different build. Always false for a
+    /// newer
     /// format, which may have files that this build would not find.
     pub(super) fn is_superseded_by(&self, runs: &Provenance) -> bool {
         runs.has_scenario_hash(&self.scenario_hash) && self.build() != runs.build() && self.format() <= FORMAT
     }
 
-    /// Describes how the stored results differ from `runs`; `None` if they are the same runs.
+    /// Describes how the stored results differ from `runs`, or returns `None` if they are the same runs.
     pub(super) fn other_runs(&self, runs: &Provenance) -> Option<String> {
         let provenance = self.provenance();
-        let are_more_stored = match (provenance.partial, runs.partial) {
+        let has_more_runs = match (provenance.partial, runs.partial) {
             (Some((stored, _)), Some((new, _))) => stored > new,
             (None, Some(_)) => true,
             (_, None) => false,
@@ -260,7 +261,7 @@ impl ManifestFile {
             "results of other seeds".into()
         } else if provenance.header.shard != runs.header.shard {
             "results of another shard".into()
-        } else if are_more_stored {
+        } else if has_more_runs {
             "results of more runs".into()
         } else {
             return None;

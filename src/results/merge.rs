@@ -1,4 +1,5 @@
-//! Joins the journals of a sweep. Any one build may have written them, since nothing is simulated.
+//! Merges the journals of a sweep's shards. Nothing is simulated, so they may come from any build, but all from the
+//! same one.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -18,22 +19,23 @@ use crate::check::expectation::Subject;
 const OPEN_FILES_MAX: usize = 100;
 
 /// Which runs must be present for shards to be merged.
+#[doc(alias = "completeness")]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Coverage {
     /// All shards, each complete.
     Complete,
-    /// Any runs of an interrupted sweep or of some shards.
+    /// Any subset of the runs, from an interrupted sweep or some of the shards.
     Partial,
 }
 
-/// The runs of joined journals.
+/// The result of merging journals.
 #[derive(Debug)]
 pub struct MergedRuns {
-    /// The runs.
+    /// The aggregated runs.
     pub aggregate: Aggregate,
-    /// The origin of the runs.
+    /// Where the runs came from.
     pub provenance: Provenance,
-    /// What a reader of the results must know about their origin.
+    /// Caveats about the provenance of the runs.
     pub notices: Vec<String>,
 }
 
@@ -49,7 +51,7 @@ struct ShardJournal<'a> {
 /// expectations to the properties that their build checked.
 ///
 /// # Errors
-/// A journal is missing or damaged, or differs from the others in scenario, data, seeds or build.
+/// Fails if a journal is missing or damaged, or differs from the others in scenario, data, seeds or build.
 pub(crate) fn join(
     campaign: &mut Campaign,
     directories: &[PathBuf],
@@ -61,18 +63,18 @@ pub(crate) fn join(
     let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
     let (from, to) = first.provenance.header.seeds;
     let settings = campaign.loaded.settings.len() as u64;
-    let planned = to.checked_sub(from).map(|more| more.saturating_add(1).saturating_mul(settings));
+    let planned = to.checked_sub(from).map(|span| span.saturating_add(1).saturating_mul(settings));
     let Some(planned) = planned.filter(|runs| *runs <= MAX_RUNS) else {
         return Err(Cause::InvalidSeeds { from, to }.at(&first.path));
     };
-    // Judge the runs that exist as a sweep with fixed seeds, whichever rule added them.
+    // Evaluate the existing runs as a fixed-seed sweep, whichever sampling rule added them.
     campaign.seeds = (from, to);
     campaign.sampling = Sampling::Fixed;
     let mut provenance = Provenance::of(campaign, None);
     let build = common_build(&parts)?;
     provenance.header.program = build.program;
     provenance.mark = build.mark;
-    // Without its histogram a number still has the median of the runs.
+    // Histograms are optional: without one, a metric still has its median over the runs.
     let optional = campaign.loaded.shown.histograms();
     provenance
         .recorded
@@ -91,11 +93,11 @@ pub(crate) fn join(
         aggregate.add_setting(setting.number);
     }
     let seeds = aggregate.seeds();
-    let (Some(least), Some(greatest)) = (seeds.first(), seeds.last()) else {
+    let (Some(first_seed), Some(last_seed)) = (seeds.first(), seeds.last()) else {
         return Err(Cause::NoFinishedRun.at(&first.path));
     };
     if (aggregate.count() as u64) < planned {
-        provenance.header.seeds = (*least, *greatest);
+        provenance.header.seeds = (*first_seed, *last_seed);
         provenance.partial = Some((aggregate.count() as u64, planned));
         notices.push(format!("these results are partial: {} of the sweep's {planned} runs", aggregate.count()));
     }
@@ -112,7 +114,7 @@ pub(crate) fn join(
     Ok(MergedRuns { aggregate, provenance, notices })
 }
 
-/// The build that simulated the runs in the directory of a shard or an interrupted sweep, if its journal is readable.
+/// Returns the build that simulated a shard or an interrupted sweep, if its journal is readable.
 pub(crate) fn build_of_shard(directory: &Path) -> Option<Build> {
     Some(part(directory, Coverage::Partial).ok()?.provenance.build())
 }
@@ -128,12 +130,12 @@ fn part(directory: &Path, coverage: Coverage) -> Result<ShardJournal<'_>, Stored
         (false, true, Coverage::Complete) => return Err(Cause::IncompleteShard.at(directory)),
         (false, false, _) => return Err(Cause::NoShard.at(directory)),
     };
-    // A journal's own checksums tell which line is damaged, but a link may lead to any file.
+    // A journal's checksums pinpoint a damaged line, but a symlink may point to any file, so check its hash first.
     if is_complete && path.is_symlink() {
         StoredResults::read(directory)?.check(journal::COMPLETE)?;
     }
     let mut provenance = journal::provenance(&path)?;
-    // Journals still belong together if they differ in their sampling.
+    // Journals that differ only in their sampling rule can still be merged.
     provenance.sampling = Sampling::Fixed;
     Ok(ShardJournal { directory, path, is_complete, provenance })
 }
@@ -152,25 +154,28 @@ impl ShardJournal<'_> {
         let lines = ongoing::fold(&self.path, codec, |_| None, damage, aggregate, stays_open)?;
         if !self.is_complete {
             // Name the shard rather than the file, since results must not contain paths.
-            let of =
-                self.provenance.header.shard.map_or(String::new(), |(number, of)| format!(" of shard {number}/{of}"));
+            let suffix = self
+                .provenance
+                .header
+                .shard
+                .map_or(String::new(), |(number, count)| format!(" of shard {number}/{count}"));
             let dropped =
-                |line| format!("line {line} of the journal{of} is damaged; the runs from there on are left out");
+                |line| format!("line {line} of the journal{suffix} is damaged; the runs from there on are left out");
             return Ok(lines.and_then(|lines| lines.damaged_line()).map(dropped));
         }
-        let (number, of) = self.provenance.header.shard.unwrap_or((1, 1));
-        let jobs = campaign.jobs().into_iter().skip(number as usize - 1).step_by(of as usize);
-        let mut all = 0;
+        let (number, shard_count) = self.provenance.header.shard.unwrap_or((1, 1));
+        let jobs = campaign.jobs().into_iter().skip(number as usize - 1).step_by(shard_count as usize);
+        let mut total = 0;
         let mut missing = 0;
         for (setting, seed) in jobs {
-            all += 1;
+            total += 1;
             missing += usize::from(!aggregate.has(campaign.loaded.settings[setting].number, seed));
         }
-        if missing > 0 || aggregate.count() - before != all {
-            return Err(Cause::MissingRuns { missing, all }.at(&self.path));
+        if missing > 0 || aggregate.count() - before != total {
+            return Err(Cause::MissingRuns { missing, all: total }.at(&self.path));
         }
-        let written = StoredResults::read(self.directory)?;
-        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| written.check(name))?;
+        let stored = StoredResults::read(self.directory)?;
+        [journal::COMPLETE, "scenario.json"].iter().try_for_each(|name| stored.check(name))?;
         Ok(None)
     }
 }
@@ -187,51 +192,52 @@ fn common_build(parts: &[ShardJournal<'_>]) -> Result<Build, StoredError> {
     }
 }
 
-/// Checks that all parts hold the wanted runs, and are distinct shards with the same shard count.
-fn check_compatible(parts: &[ShardJournal<'_>], wanted: &Provenance) -> Result<(), StoredError> {
-    let division = |part: &ShardJournal<'_>| part.provenance.header.shard.map(|(_, of)| of);
-    for (at, part) in parts.iter().enumerate() {
+/// Checks that all parts hold the expected runs, and are distinct shards with the same shard count.
+fn check_compatible(parts: &[ShardJournal<'_>], expected: &Provenance) -> Result<(), StoredError> {
+    let shard_count = |part: &ShardJournal<'_>| part.provenance.header.shard.map(|(_, count)| count);
+    for (index, part) in parts.iter().enumerate() {
         let path = &part.path;
         let shard = part.provenance.header.shard;
-        if let Some(why) = part.provenance.differs(wanted) {
-            return Err(Cause::OtherRuns(why).at(path));
+        if let Some(reason) = part.provenance.differs(expected) {
+            return Err(Cause::OtherRuns(reason).at(path));
         }
-        match (division(part), division(&parts[0])) {
+        match (shard_count(part), shard_count(&parts[0])) {
             (Some(found), Some(first)) if found != first => {
                 return Err(Cause::OtherDivision { found, first }.at(path));
             }
             (None, _) if parts.len() > 1 || part.is_complete => return Err(Cause::NotAShard.at(path)),
             _ => {}
         }
-        if let Some(twice) = parts[..at].iter().find(|other| other.provenance.header.shard == shard) {
-            return Err(Cause::SameShard { as_at: twice.path.clone() }.at(path));
+        if let Some(duplicate) = parts[..index].iter().find(|other| other.provenance.header.shard == shard) {
+            return Err(Cause::SameShard { as_at: duplicate.path.clone() }.at(path));
         }
     }
     Ok(())
 }
 
 fn check_all_shards_present(parts: &[ShardJournal<'_>]) -> Result<(), StoredError> {
-    let there: BTreeSet<(u32, u32)> = parts.iter().filter_map(|part| part.provenance.header.shard).collect();
-    let of = there.first().map_or(0, |(_, of)| *of);
-    let missing = (1..=of).filter(|number| !there.contains(&(*number, of))).take(MAX_RUNS as usize);
+    let present: BTreeSet<(u32, u32)> = parts.iter().filter_map(|part| part.provenance.header.shard).collect();
+    let total = present.first().map_or(0, |(_, total)| *total);
+    let missing = (1..=total).filter(|number| !present.contains(&(*number, total))).take(MAX_RUNS as usize);
     let numbers: Vec<u32> = missing.collect();
-    if numbers.is_empty() { Ok(()) } else { Err(Cause::MissingShards { numbers, of }.at("")) }
+    if numbers.is_empty() { Ok(()) } else { Err(Cause::MissingShards { numbers, of: total }.at("")) }
 }
 
-/// Notices that name what the journals hold and this build does not know.
+/// Returns notices for the metrics and properties in the journals that this build does not know.
 fn unknown(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
     let lists = [
         ("metrics", aggregate.unknown_columns().map(String::from).collect(), "they are in runs.csv only"),
         ("metrics of windows", codec.unknown_window_columns(), "they are left out of windows.csv"),
         ("properties", codec.unknown_properties(), "they are left out of the verdicts"),
     ];
-    let notice = |(what, names, fate): (&str, Vec<String>, &str)| {
-        printable(&format!("this build does not know these {what}, so {fate}: {}", names.join(", ")))
+    let notice = |(category, names, consequence): (&str, Vec<String>, &str)| {
+        printable(&format!("this build does not know these {category}, so {consequence}: {}", names.join(", ")))
     };
     lists.into_iter().filter(|(_, names, _)| !names.is_empty()).map(notice).collect()
 }
 
-/// Withdraws the comparisons that partial results cannot support: those of settings with different seeds.
+/// Marks comparisons between settings that finished different seeds as inconclusive. Partial results cannot support
+/// them.
 pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
     let Results { kept, judgements, .. } = results;
     let seeds = |setting: u32| kept.of_setting(setting).iter().map(|run| run.seed);

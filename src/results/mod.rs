@@ -1,4 +1,6 @@
-//! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
+//! Reads and writes result files (JSON, CSV and HDR histograms).
+//!
+//! The same seed always produces the same bytes. No file contains a wall-clock time, host name or path.
 
 mod axis_paths;
 pub(crate) mod cases;

@@ -20,16 +20,16 @@ use crate::scenario::sweep::axis_paths;
 const LISTED_MAX: usize = 8;
 /// The maximum number of settings that one notice names.
 const NAMED_MAX: usize = 3;
-/// A longer notice takes more than two lines of a screen, and so names fewer settings.
+/// A longer notice would exceed two terminal lines, so it names fewer settings.
 const LETTERS_MAX: usize = 180;
 
 /// The notices of all settings of a sweep, grouped by topic.
 pub(super) struct SettingNotices {
     /// The notices of each setting.
     by_setting: Vec<Vec<Notice>>,
-    /// The settings that the answer names.
+    /// The settings that the recommendation names.
     chosen: Vec<usize>,
-    /// Whether each fault without an effect had one in another setting.
+    /// Whether every fault that was ineffective in one setting had an effect in another.
     idle_only_in_controls: bool,
     /// The paths that the axes set.
     swept_paths: Vec<String>,
@@ -38,9 +38,9 @@ pub(super) struct SettingNotices {
     group_indices: BTreeMap<GroupKey, usize>,
 }
 
-/// Notices that say the same, perhaps with other numbers.
+/// Notices with the same message, possibly with different numbers.
 struct Group {
-    /// The first notice, or the first of a chosen setting. "Saturated" goes before "nearly saturated".
+    /// The first notice, or the first from a chosen setting. "Saturated" takes precedence over "nearly saturated".
     notice: Notice,
     is_of_chosen: bool,
     settings: Vec<usize>,
@@ -48,7 +48,7 @@ struct Group {
     varies: bool,
     /// For a notice about runs, the number of runs that had it.
     runs: Option<usize>,
-    /// The windows that any notice of saturation in the group names.
+    /// The windows named by any saturation notice in the group.
     saturated_windows: BTreeSet<String>,
 }
 
@@ -57,8 +57,8 @@ type GroupKey = (String, usize);
 
 fn group_keys(notices: &[Notice]) -> Vec<GroupKey> {
     let topics: Vec<String> = notices.iter().map(topic).collect();
-    let earlier = |at: usize| topics[..at].iter().filter(|other| **other == topics[at]).count();
-    (0..topics.len()).map(|at| (topics[at].clone(), earlier(at))).collect()
+    let earlier = |index: usize| topics[..index].iter().filter(|other| **other == topics[index]).count();
+    (0..topics.len()).map(|index| (topics[index].clone(), earlier(index))).collect()
 }
 
 fn swept_paths(base: &Spec) -> Vec<String> {
@@ -69,17 +69,17 @@ fn swept_paths(base: &Spec) -> Vec<String> {
     paths
 }
 
-/// Whether a path is `outer`, or leads into it.
+/// Returns whether `path` equals `outer` or is nested in it.
 fn is_within(path: &str, outer: &str) -> bool {
     path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 impl SettingNotices {
     /// # Errors
-    /// The numbers of the runs cannot be read.
+    /// Fails if the run data cannot be read.
     pub fn collect(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> io::Result<SettingNotices> {
         let settings = campaign.loaded.settings.len();
-        let mut all = SettingNotices {
+        let mut collected = SettingNotices {
             by_setting: vec![Vec::new(); settings],
             chosen,
             idle_only_in_controls: false,
@@ -88,17 +88,17 @@ impl SettingNotices {
             group_indices: BTreeMap::new(),
         };
         for setting in 0..settings {
-            let of_scenario = &campaign.loaded.typed(&campaign.loaded.settings[setting].notices);
-            for (key, notice) in group_keys(of_scenario).into_iter().zip(of_scenario) {
-                all.add(setting, key, notice, false);
+            let scenario_notices = &campaign.loaded.typed(&campaign.loaded.settings[setting].notices);
+            for (key, notice) in group_keys(scenario_notices).into_iter().zip(scenario_notices) {
+                collected.add(setting, key, notice, false);
             }
-            // Group configuration notices by their full text, since their numbers, such as the load, are their message.
+            // Group configuration notices by their full text, since their numbers, such as the load, are essential.
             for notice in campaign.configuration_notices(setting).map_err(io::Error::other)? {
-                all.add(setting, (notice.text.clone(), 0), &notice, false);
+                collected.add(setting, (notice.text.clone(), 0), &notice, false);
             }
         }
         if !aggregate.has_notices {
-            return Ok(all);
+            return Ok(collected);
         }
         let mut ineffective = vec![BTreeSet::new(); settings];
         aggregate.visit(|run, row| {
@@ -107,22 +107,22 @@ impl SettingNotices {
             let setting = run.setting as usize;
             ineffective[setting].extend(timeline.ineffective_faults.iter().cloned());
             for (key, notice) in group_keys(notices).into_iter().zip(notices) {
-                // A sweep has one notice of each of these kinds for all its runs.
+                // These kinds are reported once for the whole sweep.
                 if !matches!(notice.kind, NoticeKind::Unrecovered | NoticeKind::Saturated) {
-                    all.add(setting, key, notice, true);
+                    collected.add(setting, key, notice, true);
                 }
             }
         })?;
         // Each case must be tested by its own fault.
-        all.idle_only_in_controls = !campaign.loaded.base.has_cases()
+        collected.idle_only_in_controls = !campaign.loaded.base.has_cases()
             && ineffective_faults::have_effect_elsewhere(&campaign.loaded.settings, &ineffective);
-        Ok(all)
+        Ok(collected)
     }
 
-    /// Adds a notice of a setting. Settings must be added in order.
-    fn add(&mut self, setting: usize, key: GroupKey, notice: &Notice, is_of_a_run: bool) {
-        let at = *self.group_indices.entry(key).or_insert_with(|| {
-            let runs = is_of_a_run.then_some(0);
+    /// Adds a notice for `setting`. Settings must be added in order.
+    fn add(&mut self, setting: usize, key: GroupKey, notice: &Notice, is_run_notice: bool) {
+        let index = *self.group_indices.entry(key).or_insert_with(|| {
+            let runs = is_run_notice.then_some(0);
             self.groups.push(Group {
                 notice: notice.clone(),
                 is_of_chosen: false,
@@ -133,7 +133,7 @@ impl SettingNotices {
             });
             self.groups.len() - 1
         });
-        let group = &mut self.groups[at];
+        let group = &mut self.groups[index];
         group.varies |= group.notice.text != notice.text;
         group.runs = group.runs.map(|runs| runs + 1);
         if !group.is_of_chosen && self.chosen.contains(&setting) {
@@ -151,14 +151,15 @@ impl SettingNotices {
         }
     }
 
-    /// Whether an axis sets the field that the notice is about.
+    /// Returns whether an axis sets the field that the notice is about.
     fn is_about_swept_field(&self, notice: &Notice) -> bool {
         let Some(NoticeSubject::Field(field)) = &notice.subject else { return false };
         self.swept_paths.iter().any(|path| is_within(path, field) || is_within(field, path))
     }
 
-    /// Gives a summary and its settings their notices. Notices in `general` that concern only some settings are qualified with
-    /// those settings' `names`. `runs` has the number of runs of each setting.
+    /// Adds the notices to `summary` and its settings. Notices in `general` that concern only some settings are
+    /// qualified
+    /// with those settings' `names`. `runs` is the run count of each setting.
     pub fn add_to(&self, summary: &mut SummaryOfSweep, general: Vec<Notice>, names: &[String], runs: &[usize]) {
         for (setting, setting_notices) in self.by_setting.iter().enumerate() {
             summary.settings[setting].notices = summary.texts_for_part(setting_notices.clone());
@@ -177,10 +178,10 @@ impl SettingNotices {
             notice.subject.clone_from(&group.notice.subject);
             notices.push(notice);
         }
-        if let Some(heaviest) = unlisted.first() {
+        if let Some(most_severe) = unlisted.first() {
             let more = pluralize(unlisted.len(), "more notice");
             let text = format!("{more} about single settings: see `settings` in summary.json");
-            notices.push(Notice::new(self.kind_of(heaviest), text));
+            notices.push(Notice::new(self.kind_of(most_severe), text));
         }
         summary.add_notices(notices);
     }
@@ -189,12 +190,12 @@ impl SettingNotices {
         group.settings.len() == self.by_setting.len()
     }
 
-    /// The kind of a notice for the whole sweep. It weighs less if it is only about settings that matter less.
+    /// Returns the sweep-level kind of a notice, downgraded if it concerns only less relevant settings.
     fn kind_of(&self, group: &Group) -> NoticeKind {
         match group.notice.kind {
             kind if group.is_of_chosen => kind,
             NoticeKind::IneffectiveFaults if self.idle_only_in_controls => NoticeKind::OfOtherSettings,
-            // Without the warning, equal rows would say that the mechanism makes no difference.
+            // Without the warning, identical rows would suggest that the mechanism makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
             kind if self.chosen.is_empty() || kind.severity() != NoticeSeverity::Warning => kind,
@@ -205,8 +206,8 @@ impl SettingNotices {
 
 impl Group {
     fn sentence(&self, names: &[String], runs: &[usize]) -> String {
-        for named_max in (2..=NAMED_MAX).rev() {
-            let text = self.sentence_naming(named_max, names, runs);
+        for max_names in (2..=NAMED_MAX).rev() {
+            let text = self.sentence_naming(max_names, names, runs);
             if text.len() <= LETTERS_MAX {
                 return text;
             }
@@ -214,18 +215,18 @@ impl Group {
         self.sentence_naming(1, names, runs)
     }
 
-    fn sentence_naming(&self, named_max: usize, names: &[String], runs: &[usize]) -> String {
+    fn sentence_naming(&self, max_names: usize, names: &[String], runs: &[usize]) -> String {
         let mut details = Vec::new();
         if self.settings.len() < names.len() {
             let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
             named.dedup();
-            details.push(truncated_list(named, named_max));
+            details.push(truncated_list(named, max_names));
         }
-        let all_runs: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
+        let total_runs: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
         if let Some(affected) = self.runs
-            && affected < all_runs
+            && affected < total_runs
         {
-            details.push(format!("{} of {}", with_commas(affected as u64), pluralize(all_runs, "run")));
+            details.push(format!("{} of {}", with_commas(affected as u64), pluralize(total_runs, "run")));
         }
         let named = saturated_windows(&self.notice).unwrap_or_default();
         let others: Vec<_> = self.saturated_windows.iter().filter(|window| !named.contains(window)).cloned().collect();

@@ -1,7 +1,7 @@
 //! Manages the directory of a sweep from the first run to the last file, whichever process simulates the runs.
 //!
-//! Runs are appended to the [journal] as they finish. Their numbers are read back from it at the end, so memory holds
-//! only the aggregates.
+//! Runs are appended to the [journal] as they finish. Their metrics are read back from it at the end, so only the
+//! aggregates stay in memory.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -24,23 +24,23 @@ pub const REPORT: &str = "report.partial";
 /// The name to which a journal is moved if its first line was lost.
 pub(crate) const SET_ASIDE: &str = "journal.damaged.partial";
 
-/// How a sweep is resumed.
+/// Options for resuming a sweep.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Resumption<'a> {
-    /// What happens at a damaged line.
+    /// How to handle a damaged line.
     pub damage: Damage,
-    /// What the sweep may replace if its journal is blank, so that it starts anew.
+    /// What the sweep may overwrite if its journal is blank and it has to start over.
     pub permission: Permission<'a>,
-    /// The scenario file, for the command that a refusal suggests.
+    /// The scenario file, for the command suggested in error messages.
     pub file: &'a str,
-    /// The overrides, for the same command.
+    /// The overrides for that command.
     pub set: &'a [(String, String)],
 }
 
 impl Resumption<'_> {
-    /// The command that writes the finished runs in a directory as results.
+    /// Returns the command that converts the finished runs in `directory` to partial results.
     fn salvage(&self, directory: &Path) -> String {
-        // The results go beside the directory, and `.` has no name to extend.
+        // The output is a sibling directory, and `.` has no name to append a suffix to.
         let directory: PathBuf = match directory.file_name() {
             Some(_) => directory.components().collect(),
             None => directory.canonicalize().unwrap_or_else(|_| directory.into()),
@@ -65,7 +65,7 @@ pub struct OpenSweep {
     pub(crate) codec: Codec,
 }
 
-/// Why an interrupted sweep cannot go on.
+/// The reason why an interrupted sweep cannot be resumed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Refusal {
     /// The directory cannot be written.
@@ -78,7 +78,7 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Refusal::Output(error) => error.fmt(f),
-            Refusal::Journal(why) => f.write_str(why),
+            Refusal::Journal(reason) => f.write_str(reason),
         }
     }
 }
@@ -90,10 +90,10 @@ impl From<OutputError> for Refusal {
 }
 
 impl OpenSweep {
-    /// Begins a sweep.
+    /// Starts a new sweep in `path`.
     ///
     /// # Errors
-    /// As [`RunDir::prepare`].
+    /// See [`RunDir::prepare`].
     pub(crate) fn create(
         path: &Path,
         campaign: &Campaign,
@@ -115,42 +115,42 @@ impl OpenSweep {
         })
     }
 
-    /// Resumes an interrupted sweep; `None` if the directory has none. [`Lines::damaged_line`] of its
-    /// journal tells whether runs were dropped.
+    /// Resumes an interrupted sweep, or returns `None` if the directory has none. The journal's [`Lines::damaged_line`]
+    /// reports whether runs were dropped.
     ///
     /// # Errors
-    /// The directory cannot be written, or the journal is damaged or belongs to different runs. Nothing is changed in
-    /// that case.
+    /// Fails without changing anything if the directory cannot be written, or if the journal is damaged or belongs to
+    /// different runs.
     pub(crate) fn resume_with(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
-        how: &Resumption<'_>,
+        options: &Resumption<'_>,
     ) -> Result<Option<OpenSweep>, Refusal> {
         let journal_path = path.join(journal::NAME);
         if !journal_path.is_file() {
             return Ok(None);
         }
         let runs = Provenance::with_data(header.clone(), campaign);
-        // A journal of the same runs shows that they were let in, and nothing is overwritten before that is known.
+        // A matching journal proves that these runs were allowed here, and nothing is overwritten before it is checked.
         let is_blank = journal::provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
-        let permission = if is_blank { how.permission } else { Permission::Anything };
+        let permission = if is_blank { options.permission } else { Permission::Anything };
         let directory = RunDir::prepare_for(path, &runs, permission)?;
         let mut codec = Codec::for_campaign(campaign);
         let mut aggregate = Aggregate::default();
         let differs = |found: &Provenance| {
-            other_runs(found, &runs).map(|why| {
+            other_runs(found, &runs).map(|reason| {
                 if found.build() == Build::current() {
-                    why
+                    reason
                 } else {
                     format!(
-                        "{why}; only that build can add runs. `{}` writes the finished runs as results",
-                        how.salvage(path)
+                        "{reason}; only that build can add runs. `{}` writes the finished runs as results",
+                        options.salvage(path)
                     )
                 }
             })
         };
-        let lines = fold(&journal_path, &mut codec, differs, how.damage, &mut aggregate, true);
+        let lines = fold(&journal_path, &mut codec, differs, options.damage, &mut aggregate, true);
         let lines = lines.map_err(|error| Refusal::Journal(error.into()))?;
         directory.remove(REPORT)?;
         let journal = match lines {
@@ -169,17 +169,18 @@ impl OpenSweep {
     /// Adds a finished run.
     ///
     /// # Errors
-    /// The journal cannot be written.
+    /// Fails if the journal cannot be written.
     pub(crate) fn record(&mut self, record: Record) -> Result<(), OutputError> {
         let text = self.codec.encode(&record);
         self.keep(record, &text)
     }
 
-    /// Adds a run that another process has simulated, given as its line of a journal. Returns whether the run
-    /// belongs to this sweep and is new.
+    /// Adds a run that another process simulated, given as a journal line. Returns whether the run belongs to this
+    /// sweep
+    /// and is new.
     ///
     /// # Errors
-    /// The journal cannot be written.
+    /// Fails if the journal cannot be written.
     pub fn add_text(&mut self, text: &str) -> Result<bool, OutputError> {
         self.add_text_if(text, |_, _| true)
     }
@@ -188,7 +189,7 @@ impl OpenSweep {
     /// run was added.
     ///
     /// # Errors
-    /// The journal cannot be written.
+    /// Fails if the journal cannot be written.
     pub(crate) fn add_text_if(
         &mut self,
         text: &str,
@@ -202,38 +203,38 @@ impl OpenSweep {
     }
 
     fn keep(&mut self, record: Record, text: &str) -> Result<(), OutputError> {
-        let at = self.journal.append(record.kept.setting, record.kept.seed, text)?;
-        self.folded.insert_stored(record, Arc::clone(&self.rows), at);
+        let offset = self.journal.append(record.kept.setting, record.kept.seed, text)?;
+        self.folded.insert_stored(record, Arc::clone(&self.rows), offset);
         Ok(())
     }
 }
 
-/// Adds the runs of a journal, which must match `wanted`, to `aggregate`. `None` if even its first line is incomplete.
-/// `stays_open` is as for [`Shelf::open`].
+/// Adds the runs in a journal, which must match `expected`, to `aggregate`. Returns `None` if the first line is
+/// incomplete. See [`Shelf::open`] for `stays_open`.
 ///
 /// # Errors
-/// The journal cannot be read, or belongs to different runs.
+/// Fails if the journal cannot be read or belongs to different runs.
 pub fn read(
     journal_path: &Path,
     codec: &mut Codec,
-    wanted: &Header,
+    expected: &Header,
     aggregate: &mut Aggregate,
     stays_open: bool,
 ) -> Result<Option<Lines>, String> {
     let differs =
-        |found: &Provenance| other_runs(found, &Provenance { sampling: found.sampling, ..wanted.clone().into() });
+        |found: &Provenance| other_runs(found, &Provenance { sampling: found.sampling, ..expected.clone().into() });
     Ok(fold(journal_path, codec, differs, Damage::Refuse, aggregate, stays_open)?)
 }
 
-/// Why the runs that were found are not the wanted ones.
-fn other_runs(found: &Provenance, wanted: &Provenance) -> Option<String> {
-    if let Some(difference) = found.differs(wanted) {
+/// Describes how `found` differs from `expected`, including the shard.
+fn other_runs(found: &Provenance, expected: &Provenance) -> Option<String> {
+    if let Some(difference) = found.differs(expected) {
         return Some(difference);
     }
-    if found.header.shard == wanted.header.shard {
+    if found.header.shard == expected.header.shard {
         return None;
     }
-    Some(format!("it belongs to {}, not to {}", shard_name(found), shard_name(wanted)))
+    Some(format!("it belongs to {}, not to {}", shard_name(found), shard_name(expected)))
 }
 
 fn shard_name(runs: &Provenance) -> String {
@@ -243,7 +244,7 @@ fn shard_name(runs: &Provenance) -> String {
     }
 }
 
-/// Aggregates the runs of a journal, unless they differ from the wanted ones.
+/// Adds the runs in a journal to `aggregate`, unless `differs` rejects their provenance.
 pub(super) fn fold(
     journal_path: &Path,
     codec: &mut Codec,
@@ -254,17 +255,17 @@ pub(super) fn fold(
 ) -> Result<Option<Lines>, StoredError> {
     let rows = Shelf::open(journal_path, codec, stays_open);
     let rows = rows.map_err(|error| Cause::System(std::io::Error::other(error.reason)).at(journal_path))?;
-    let each = |record, at| aggregate.insert_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at);
-    let lines = journal::read_with(journal_path, differs, damage, codec, each)?;
+    let on_record = |record, offset| aggregate.insert_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, offset);
+    let lines = journal::read_with(journal_path, differs, damage, codec, on_record)?;
     aggregate.note_unknown_columns(codec.unknown_columns());
     Ok(lines)
 }
 
-/// Renames a journal whose first line was lost to [`SET_ASIDE`]: its runs cannot be read, and nothing says whose they are.
-/// Returns whether there was one.
+/// Renames a journal whose first line was lost to [`QUARANTINED_JOURNAL`], since its runs can be neither read nor
+/// attributed. Returns whether there was such a journal.
 ///
 /// # Errors
-/// As [`RunDir::prepare`], or the journal cannot be renamed.
+/// Fails like [`RunDir::prepare`], or if the journal cannot be renamed.
 pub(crate) fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool, OutputError> {
     let journal_path = path.join(journal::NAME);
     if !journal_path.is_file() || !journal::has_zeroed_header(&journal_path) {
@@ -275,10 +276,10 @@ pub(crate) fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool,
     renamed.map(|()| true).map_err(|error| OutputError { path: journal_path, reason: error.to_string() })
 }
 
-/// Writes the scenario and the manifest of a sweep whose other files are there, and takes away what was temporary.
+/// Finishes a sweep whose other files are written: writes the scenario and manifest, and removes temporary files.
 ///
 /// # Errors
-/// As [`RunDir::write`].
+/// See [`RunDir::write`].
 pub fn close(
     directory: &mut RunDir,
     campaign: &Campaign,
@@ -290,11 +291,10 @@ pub fn close(
     close_with_seeds(directory, campaign, set, shard, &seeds, digests)
 }
 
-/// Writes the scenario and the manifest and removes temporary files, for results that may lack some of the campaign's
-/// seeds.
+/// Like [`close`], for results that may lack some of the campaign's seeds.
 ///
 /// # Errors
-/// As [`RunDir::write`].
+/// See [`RunDir::write`].
 pub(crate) fn close_with_seeds(
     directory: &mut RunDir,
     campaign: &Campaign,

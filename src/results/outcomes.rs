@@ -1,5 +1,5 @@
-//! The one table of what the clients saw: by setting, window, clients and operation, with counts and cells. Screens, grids,
-//! figures and details only lay it out.
+//! The outcome table: client-observed counts and latencies by setting, window, clients and operation. Terminal output,
+//! grids, figures and details only present this table.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -18,33 +18,33 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
 pub(crate) const GETS: OpClass = OpClass::Single(MetricOp::Get);
 pub(crate) const PUTS: OpClass = OpClass::Single(MetricOp::Put);
-/// The operations whose latencies R and W decide.
+/// The operations whose latencies depend on R and W.
 pub(crate) const SIDES: [OpClass; 2] = [GETS, PUTS];
-/// An update is not among them, since it is a get and a put.
+/// The reported operation classes. Updates are omitted, since each is a get and a put.
 pub(crate) const CLASSES: [OpClass; 4] = [GETS, PUTS, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
 pub(crate) const PERCENTILES: [Stat; 3] = [Stat::P50, Stat::P99, Stat::P999];
-/// The name of the clients in an outcome of all of them.
+/// The value of `clients` in an outcome that covers all clients.
 pub(crate) const ALL_CLIENTS: &str = "";
 
-/// Fewer operations, such as those of a script, have no percentile and no share worth showing.
+/// The minimum number of operations for a meaningful percentile or rate. Scripts usually have fewer.
 pub(crate) const OPERATIONS_MIN: u64 = 20;
-/// As many samples must lie beyond a percentile. As many failures there make it certain that they reach it.
+/// The minimum number of samples beyond a percentile. This many failures there establish that failures reach it.
 pub(super) const BEYOND_MIN: u64 = 10;
 
 record! {
-    /// What some clients saw in one window, in all runs of a setting together. Counts are of real operations, also where a
-    /// sample of them was simulated.
+    /// What some clients observed in one window, pooled over a setting's runs. Counts are scaled to real operations in
+    /// sampled runs.
     #[derive(Clone, PartialEq, Debug)]
     pub(crate) struct Outcome {
         pub setting: usize,
-        /// A run that random faults have spared counts as `before`.
+        /// A run in which no random fault occurred counts as `before`.
         pub window: Window,
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: String [Sparse],
         pub count: u64,
-        /// Those that failed or never ended.
+        /// The operations that failed or never finished.
         pub failed: u64,
-        /// The reads that were answered and judged.
+        /// The reads that succeeded and were checked for staleness.
         pub reads: u64,
         pub stale: u64,
         /// Whether some puts are parts of updates, which fail if their get does.
@@ -53,7 +53,7 @@ record! {
         /// This and the fields below exist since format 14.
         pub runs_with_failures: u64 [Sparse],
         pub runs_with_stale_reads: u64 [Sparse],
-        /// Where figures compare the phases: the stale reads and the failures, with their intervals.
+        /// Stale reads and failures with their intervals, if figures compare the phases.
         pub harms: Vec<Harm> [Sparse],
     }
 }
@@ -67,16 +67,16 @@ record! {
         pub failed: u64,
         /// P50, P99 and P99.9 of the successes; null with too few samples. Missing if latencies were not measured.
         pub latencies_ms: Vec<Option<f64>> [Sparse],
-        /// In a sweep with failures: the same percentiles with failures ranked last; also null where these reach them.
+        /// In a sweep with failures, the percentiles with failures ranked last; also null where failures reach them.
         pub with_failures_ms: Vec<Option<f64>> [Sparse],
-        /// If some seeds lie far from one of `latencies_ms`: for each, the lowest and the highest seed, or nothing.
+        /// If some seeds are far from one of `latencies_ms`, the lowest and highest per-seed value of each, or nothing.
         pub seeds_ms: Vec<Vec<Option<f64>>> [Sparse],
-        /// The slowest success. This and the fields below exist since format 14.
+        /// The maximum latency of a successful operation. This and the fields below exist since format 14.
         pub max_ms: Option<f64> [Sparse],
         pub runs_with_failures: u64 [Sparse],
-        /// Where figures compare the phases: the ends of the 95 % interval of each percentile with failures, or nothing.
+        /// If figures compare the phases, the 95 % interval of each percentile including failures, or nothing.
         pub intervals_ms: Vec<Vec<Option<f64>>> [Sparse],
-        /// For all clients together: the requests that waited for a peer timeout. Those of puts include deletes. Since
+        /// The requests that waited for a peer timeout, only in outcomes for all clients. Puts include deletes. Since
         /// format 15.
         pub peer_timeouts: u64 [Sparse],
     }
@@ -95,7 +95,8 @@ impl Outcome {
         self.clients == ALL_CLIENTS
     }
 
-    /// The share of stale reads or of failed operations. Lost writes are known only of whole runs, and are not in this table.
+    /// Returns the rate of stale reads or failed operations. Lost writes are known only for whole runs, so this table
+    /// lacks them.
     pub fn harm(&self, kind: HarmKind) -> Cell {
         let cell = match kind {
             HarmKind::StaleReads => share(self.stale, self.reads),
@@ -106,12 +107,14 @@ impl Outcome {
         Cell { interval: with_interval.and_then(|harm| harm.cell(false).interval), ..cell }
     }
 
-    /// The share of some operations that failed.
+    /// Returns the failure rate of an operation class.
     pub fn failures(&self, class: OpClass) -> Cell {
         self.of(class).map_or(gap(Gap::NoEvent), |operations| share(operations.failed, operations.count))
     }
 
-    /// A percentile or the maximum of the successes. Where most operations fail there is none, since the others say little.
+    /// Returns a percentile or the maximum of successful operations. If most fail, the rest are unrepresentative, so
+    /// this
+    /// returns the failure rate instead.
     pub fn latency(&self, class: OpClass, stat: Stat) -> Cell {
         match self.of(class) {
             None => gap(Gap::NoEvent),
@@ -120,8 +123,9 @@ impl Outcome {
         }
     }
 
-    /// A percentile in which failures rank last. A median stands in for a tail that has too few samples, so failures in the
-    /// tail replace it too.
+    /// Returns a percentile with failures ranked last. The median substitutes for a tail with too few samples, so
+    /// failures
+    /// that reach P99 replace the median too.
     pub fn tail(&self, class: OpClass, stat: Stat) -> Cell {
         let Some(operations) = self.of(class) else { return gap(Gap::NoEvent) };
         let failed = operations.failed_share();
@@ -172,7 +176,7 @@ fn share(events: u64, operations: u64) -> Cell {
     if operations == 0 { gap(Gap::NoData) } else { value(events as f64 / operations as f64) }
 }
 
-/// The entry of a list that has one for each of [`PERCENTILES`].
+/// Returns the entry for `stat` in a list that parallels [`PERCENTILES`].
 fn entry<T>(by_percentile: &[T], stat: Stat) -> Option<&T> {
     by_percentile.get(PERCENTILES.iter().position(|known| *known == stat)?)
 }
@@ -185,13 +189,13 @@ fn percentile(by_percentile: &[Option<f64>], stat: Stat) -> Cell {
     }
 }
 
-/// Files have null for an upper end that failures reach.
+/// Returns the bounds for `stat`. An upper bound that failures reach is stored as null and returned as infinity.
 fn ends(by_percentile: &[Vec<Option<f64>>], stat: Stat) -> Option<(f64, f64)> {
     let [Some(low), high] = entry(by_percentile, stat)?[..] else { return None };
     Some((low, high.unwrap_or(f64::INFINITY)))
 }
 
-/// The outcomes of one setting. The table is ordered by setting.
+/// Returns the outcomes of one setting. `table` must be sorted by setting.
 pub(crate) fn of_setting(table: &[Outcome], setting: usize) -> &[Outcome] {
     let start = table.partition_point(|outcome| outcome.setting < setting);
     let end = table.partition_point(|outcome| outcome.setting <= setting);
@@ -202,7 +206,7 @@ pub(crate) fn find<'a>(table: &'a [Outcome], setting: usize, window: Window, cli
     of_setting(table, setting).iter().find(|outcome| outcome.window == window && outcome.clients == clients)
 }
 
-/// The windows that views tell apart: the phases, if at least two have operations, and otherwise whole runs.
+/// Returns the windows to display: the phases if at least two have operations, and otherwise the whole run.
 pub(crate) fn windows(table: &[Outcome]) -> Vec<Window> {
     let mut phases = Window::PHASES.to_vec();
     phases.retain(|phase| table.iter().any(|outcome| outcome.window == *phase));

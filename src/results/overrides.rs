@@ -13,7 +13,7 @@ fn is_listed(path: &str) -> bool {
     !UNLISTED.contains(&path.split('.').next().unwrap_or(path))
 }
 
-/// Returns `path=value` for each override that changes the simulation. For a repeated path, the last value counts.
+/// Returns `path=value` for each override that changes the simulation. For a repeated path, the last value wins.
 pub(super) fn labels(overrides: &[(String, String)]) -> Vec<String> {
     let mut labels = Vec::new();
     for (index, (path, value)) in overrides.iter().enumerate() {
@@ -34,15 +34,15 @@ fn abbreviate(value: &str) -> String {
     }
 }
 
-/// Whether the scenario is a shipped example with overrides. An example's `about` states its result, which they may
-/// have changed.
+/// Returns whether the scenario is a shipped example with overrides. An example's `about` states its result, which the
+/// overrides may have changed.
 pub(super) fn is_about_outdated(text: &str, overrides: &[(String, String)]) -> bool {
     let changes_runs = overrides.iter().any(|(path, _)| is_listed(path) || path.starts_with("sweep.axes"));
     changes_runs && overrides.iter().all(|(path, _)| path != "about") && examples::is_example(text)
 }
 
 impl Loaded {
-    /// The description to display, which is empty if overrides may contradict it.
+    /// Returns the description to display, or an empty string if overrides may contradict it.
     pub(crate) fn shown_about(&self) -> &str {
         if is_about_outdated(&self.text, self.given_overrides()) { "" } else { &self.about }
     }

@@ -17,34 +17,34 @@ use crate::measure::{Measured, Metric, MetricValue, Scope};
 pub(crate) const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
 
 record! {
-    /// A run at a glance. Counts are of real operations, also where a sample of them was simulated.
+    /// An overview of a run. Counts are scaled to real operations in sampled runs.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct RunOverview {
         pub sessions: u64,
         pub events: u64,
-        /// The real operations that a simulated one stands for.
+        /// The number of real operations per simulated one.
         pub sample: u64,
         pub operations: Vec<OperationRow>,
-        /// What the window `during` covers, in words; missing if the rows have no phases.
+        /// A description of what the `during` window covers; missing if the rows have no phases.
         pub during: String [Sparse],
-        /// Of several groups of clients, the main metrics of each in that window. Since format 8.
+        /// The main metrics of each client group in that window, if there are several groups. Since format 8.
         pub clients_during: Named<Named<Value>> [Sparse],
-        /// Of several regions, the main metrics of the clients in each. Since format 10.
+        /// The main metrics of each region's clients, if there are several regions. Since format 10.
         pub regions: Named<Named<Value>> [Sparse],
         /// The main metrics of each region in the window `during`.
         pub regions_during: Named<Named<Value>> [Sparse],
-        /// The requests that were sent in addition or were shed, by kind; missing in a run on a sample.
+        /// The number of extra and shed requests, by kind; missing in a sampled run.
         pub requests: Named<u64> [Sparse],
-        /// If any read had several.
+        /// Present if any read returned several siblings.
         pub siblings: Option<SiblingCounts> [Sparse],
-        /// If there were any.
+        /// Present if there were any hints.
         pub hints: Option<HintAccount> [Sparse],
-        /// If the members changed.
+        /// Present if the membership changed.
         pub moved: Option<MovedCopies> [Sparse],
         pub busiest_disk: Option<BusiestNode> [Sparse],
         pub busiest_cpu: Option<BusiestNode> [Sparse],
-        /// The CPU time of a request, as the scenario writes it.
+        /// The CPU time per request, as written in the scenario.
         pub cpu_per_request: String [Sparse],
     }
 }
@@ -57,19 +57,19 @@ record! {
         pub op: String,
         /// `before`, `during` or `after`; missing for the whole run.
         pub phase: String [Sparse],
-        /// Whether it leaves out the failures. Such a row follows one whose percentiles they change.
+        /// Whether the row excludes failures. It follows a row whose percentiles the failures distort.
         pub ok_only: bool [Sparse],
         pub count: u64,
         pub success: f64,
-        /// P50, P99, P99.9 and the maximum; null with too few samples. Empty in a run on a sample.
+        /// P50, P99, P99.9 and the maximum; null with too few samples. Empty in a sampled run.
         pub latencies_ms: Vec<Value>,
-        /// The places of those that are lower bounds, because some operations never finished.
+        /// The indices of the latencies that are only lower bounds, because some operations never finished.
         pub lower_bounds: Vec<usize> [Sparse],
     }
 }
 
 record! {
-    /// The siblings of the reads that found their key.
+    /// Sibling counts of the reads that found their key.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct SiblingCounts {
@@ -81,7 +81,7 @@ record! {
 }
 
 record! {
-    /// The hints of the measured time. `stored` and `from_warmup` add up to the next five.
+    /// Hint counts for the measured period. `stored` plus `from_warmup` equals the sum of the next five fields.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct HintAccount {
@@ -91,33 +91,33 @@ record! {
         pub replaced: u64,
         pub expired: u64,
         pub lost: u64,
-        /// When the clients stopped.
+        /// The hints pending when the clients stopped.
         pub pending: u64,
         pub pending_at_end: u64,
-        /// Not stored, because a hint store was full.
+        /// The hints not stored because a hint store was full.
         pub dropped: u64,
     }
 }
 
 record! {
-    /// The copies that changes of the members moved.
+    /// The replicas moved by membership changes.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct MovedCopies {
-        /// As often as they were sent.
+        /// The replicas sent, counting each transfer.
         pub copies: u64,
-        /// Those that moved while clients were measured.
+        /// The replicas moved while clients were being measured.
         pub while_measured: u64,
         pub changes: usize,
         /// The changes that were not complete when the run ended.
         pub incomplete: usize,
-        /// The copies to which the complete changes gave a new owner. Since format 14.
+        /// The replicas that completed changes assigned to a new owner. Since format 14.
         pub reassigned: Option<u64> [Sparse],
     }
 }
 
 record! {
-    /// The node whose disk or CPU was in use for the largest share of the time.
+    /// The node with the highest disk or CPU utilization.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct BusiestNode {
@@ -128,7 +128,7 @@ record! {
 
 impl RunOverview {
     pub(super) fn from_run(config: &RunConfig, measured: &Measured, table: &[Outcome]) -> RunOverview {
-        let all = Scope::default();
+        let whole_run = Scope::default();
         let phases = outcomes::windows(table);
         let mut operations = Vec::new();
         for &class in OpClass::ALL {
@@ -138,12 +138,12 @@ impl RunOverview {
                 }
             }
         }
-        let busiest = |(node, share): (NodeId, f64)| BusiestNode {
+        let busiest = |(node, utilization): (NodeId, f64)| BusiestNode {
             node: config.node_names[node.index()].clone(),
-            utilization: with_six_decimals(share),
+            utilization: with_six_decimals(utilization),
         };
-        let busiest_cpu = measured.busiest_cpu(&all).map(busiest);
-        let in_groups: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
+        let busiest_cpu = measured.busiest_cpu(&whole_run).map(busiest);
+        let group_sessions: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
         let mut fault_window = None;
         if phases.contains(&Window::During) {
             fault_window = scope(config, &Window::During.narrow(ALL_CLIENTS)).map(|scope| scope.window);
@@ -163,19 +163,19 @@ impl RunOverview {
         }
 
         RunOverview {
-            sessions: in_groups + config.scripted.len() as u64,
+            sessions: group_sessions + config.scripted.len() as u64,
             events: measured.end().events,
             sample: measured.sample(),
             operations,
             during: if phases == [Window::Whole] { String::new() } else { during(config, measured) },
             clients_during: main_metrics(measured, &groups, fault_window),
-            regions: main_metrics(measured, &regions, Some(all.window)),
+            regions: main_metrics(measured, &regions, Some(whole_run.window)),
             regions_during: main_metrics(measured, &regions, fault_window),
             requests: if measured.has_full_load() { requests(measured) } else { Named::default() },
             siblings: siblings(measured),
             hints: hints(measured),
             moved: moved(measured),
-            busiest_disk: measured.busiest_storage(&all).map(busiest),
+            busiest_disk: measured.busiest_storage(&whole_run).map(busiest),
             cpu_per_request: busiest_cpu.as_ref().map_or(String::new(), |_| config.node.cpu.to_string()),
             busiest_cpu,
         }
@@ -214,23 +214,23 @@ fn during(config: &RunConfig, measured: &Measured) -> String {
     format!("{during}{warm_up}")
 }
 
-/// The row for one kind of operation in a window, followed by a row of its successes if failures change the latencies.
-/// Empty without operations.
+/// Returns the row for one operation class in a window, followed by a successes-only row if failures change the
+/// latencies. Returns no rows if there were no operations.
 fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
     let narrow = outcome.window.narrow(ALL_CLIENTS);
     let (Some(operations), Some(scope)) = (outcome.of(op), scope(config, &narrow)) else { return Vec::new() };
-    let begun = operations.count;
-    let ok = begun - operations.failed;
+    let started = operations.count;
+    let ok = started - operations.failed;
     // Only these rows count a failure with the time that it took.
-    let all = STATS.map(|stat| measured.value(&op.latency_metric(stat), &scope));
-    let of_successes =
+    let overall = STATS.map(|stat| measured.value(&op.latency_metric(stat), &scope));
+    let successful =
         STATS.map(|stat| operations.of_successes(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
 
-    let mut variants = vec![(begun, false, all)];
-    // One timeout changes the maximum, so only percentiles decide.
-    let are_percentiles_apart = all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok));
-    if 0 < ok && ok < begun && are_percentiles_apart {
-        variants.push((ok, true, of_successes));
+    let mut variants = vec![(started, false, overall)];
+    // Compare only percentiles, since a single timeout changes the maximum.
+    let percentiles_differ = overall[..3].iter().zip(successful).any(|(overall, ok)| are_apart(*overall, ok));
+    if 0 < ok && ok < started && percentiles_differ {
+        variants.push((ok, true, successful));
     }
 
     let mut rows = Vec::new();
@@ -242,7 +242,9 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
             count,
             success: ok as f64 / count as f64,
             latencies_ms: if measured.has_full_load() { latencies.map(latency_or_bound).into() } else { Vec::new() },
-            lower_bounds: (0..latencies.len()).filter(|at| matches!(latencies[*at], MetricValue::AtLeast(_))).collect(),
+            lower_bounds: (0..latencies.len())
+                .filter(|index| matches!(latencies[*index], MetricValue::AtLeast(_)))
+                .collect(),
         });
     }
     rows
@@ -250,26 +252,26 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
 
 fn latency_or_bound(latency: MetricValue) -> Value {
     match latency {
-        MetricValue::AtLeast(least) => Value::of(Some(least), Unit::Ms),
+        MetricValue::AtLeast(bound) => Value::of(Some(bound), Unit::Ms),
         _ => Value::of(latency.number(), Unit::Ms),
     }
 }
 
-/// Whether a latency of successes is more than a tenth away from that of all operations, or is known where that is not.
-fn are_apart(all: MetricValue, of_successes: MetricValue) -> bool {
-    match (all, of_successes) {
-        (MetricValue::Number(all), MetricValue::Number(ok)) => (all - ok).abs() > 0.1 * all.min(ok),
+/// Returns whether the two latencies differ by more than 10 %, or only the latency of successes is known exactly.
+fn are_apart(overall: MetricValue, successful: MetricValue) -> bool {
+    match (overall, successful) {
+        (MetricValue::Number(overall), MetricValue::Number(ok)) => (overall - ok).abs() > 0.1 * overall.min(ok),
         (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
         _ => false,
     }
 }
 
-/// Whether one share exceeds another by a tenth and by four standard errors. Each share comes with its number of
-/// operations.
-pub(crate) fn exceeds((share, of): (f64, f64), (other, of_other): (f64, f64)) -> bool {
-    let both = (share * of + other * of_other) / (of + of_other);
-    let variance = both * (1.0 - both) * (1.0 / of + 1.0 / of_other);
-    share > 1.1 * other && (share - other) * (share - other) > 16.0 * variance
+/// Returns whether one rate exceeds another by 10 % and by four standard errors. Each is paired with its operation
+/// count.
+pub(crate) fn exceeds((rate, count): (f64, f64), (other_rate, other_count): (f64, f64)) -> bool {
+    let pooled_rate = (rate * count + other_rate * other_count) / (count + other_count);
+    let variance = pooled_rate * (1.0 - pooled_rate) * (1.0 / count + 1.0 / other_count);
+    rate > 1.1 * other_rate && (rate - other_rate) * (rate - other_rate) > 16.0 * variance
 }
 
 fn requests(measured: &Measured) -> Named<u64> {
@@ -287,7 +289,7 @@ fn requests(measured: &Measured) -> Named<u64> {
     counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, count)| (kind.into(), count)).collect()
 }
 
-/// A read that finds nothing has no siblings, and would pull the mean below 1.
+/// Excludes reads that found nothing, which have no siblings and would pull the mean below 1.
 fn siblings(measured: &Measured) -> Option<SiblingCounts> {
     let siblings = &measured.tally(0, None).siblings;
     let found = siblings.count_from(1);
@@ -303,11 +305,12 @@ fn siblings(measured: &Measured) -> Option<SiblingCounts> {
 
 fn hints(measured: &Measured) -> Option<HintAccount> {
     let stats = measured.stats(&Scope::default());
-    let all = stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
-    if all + stats.hints_dropped > 0 {
+    let total =
+        stats.hints_delivered + stats.hints_replaced + stats.hints_expired + stats.hints_lost + stats.hints_held;
+    if total + stats.hints_dropped > 0 {
         Some(HintAccount {
             stored: stats.hints_created,
-            from_warmup: all.saturating_sub(stats.hints_created),
+            from_warmup: total.saturating_sub(stats.hints_created),
             delivered: stats.hints_delivered,
             replaced: stats.hints_replaced,
             expired: stats.hints_expired,
@@ -326,11 +329,11 @@ fn moved(measured: &Measured) -> Option<MovedCopies> {
     if end.moves.is_empty() {
         return None;
     }
-    let real = |copies: u64| measured.moved(copies as f64) as u64;
+    let scale_up = |copies: u64| measured.moved(copies as f64) as u64;
     Some(MovedCopies {
-        copies: real(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
-        while_measured: real(measured.stats(&Scope::default()).moved_keys),
-        reassigned: Some(real(end.moves.iter().map(|change| change.had_to_move).sum())),
+        copies: scale_up(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
+        while_measured: scale_up(measured.stats(&Scope::default()).moved_keys),
+        reassigned: Some(scale_up(end.moves.iter().map(|change| change.had_to_move).sum())),
         changes: end.moves.len(),
         incomplete: end.moves.iter().filter(|change| change.to.is_none()).count(),
     })

@@ -1,5 +1,5 @@
-//! The key `phases` of a sweep's summary, which presents the table of outcomes to programs: each setting without a fault,
-//! and from the first fault on.
+//! Builds the `phases` key of a sweep summary. It presents the outcome table to programs, splitting each setting into
+//! its fault-free part and the part from the first fault onward.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -9,11 +9,11 @@ use crate::campaign::harms::total::Harm;
 use crate::encoding::{keyed, record};
 use crate::measure::metrics::{OpClass, Stat};
 
-/// A part of the runs of a setting.
+/// A phase of a setting's runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum PhaseKind {
-    /// The whole runs of a setting that has no fault.
+    /// The entire run, in a setting without faults.
     Healthy,
     /// The window `before`.
     Before,
@@ -24,7 +24,7 @@ pub enum PhaseKind {
 keyed!(PhaseKind, [PhaseKind::Healthy, PhaseKind::Before, PhaseKind::FromFault], PhaseKind::key);
 
 record! {
-    /// What the clients of a setting got in one phase, pooled over its runs.
+    /// What a setting's clients observed in one phase, pooled over its runs.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Phase {
@@ -39,7 +39,7 @@ record! {
 }
 
 record! {
-    /// A percentile in milliseconds, in which failures rank last. With too few samples it has neither `value` nor `failed`.
+    /// A percentile in milliseconds with failures ranked last. With too few samples, `value` and `failed` are missing.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct PhaseLatency {
@@ -47,10 +47,10 @@ record! {
         pub of: String,
         pub operations: u64,
         pub value: Option<f64> [Sparse, Rounded],
-        /// The ends of its 95 % interval. The upper one is missing if there is none.
+        /// The bounds of the 95 % interval. The upper bound is missing if it is infinite.
         pub low: Option<f64> [Sparse, Rounded],
         pub high: Option<f64> [Sparse, Rounded],
-        /// In place of a percentile that failed operations reach: their share.
+        /// The failure rate, which replaces a percentile that failed operations reach.
         pub failed: Option<f64> [Sparse, Rounded],
     }
 }
@@ -65,21 +65,21 @@ impl PhaseKind {
     }
 }
 
-/// The phases of all settings. Empty unless there are latencies both without a fault and from one on.
+/// Returns the phases of all settings. Empty unless both fault-free and faulty phases have latencies.
 pub(super) fn phases(table: &[Outcome]) -> Vec<Phase> {
     if table.iter().all(|outcome| outcome.window != Window::FromFault) {
         return Vec::new();
     }
     let mut phases = Vec::new();
-    for whole in table.iter().filter(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()) {
-        let Some(from_fault) = find(table, whole.setting, Window::FromFault, ALL_CLIENTS) else {
-            phases.push(phase(PhaseKind::Healthy, whole, whole.has_updates));
+    for whole_run in table.iter().filter(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()) {
+        let Some(from_fault) = find(table, whole_run.setting, Window::FromFault, ALL_CLIENTS) else {
+            phases.push(phase(PhaseKind::Healthy, whole_run, whole_run.has_updates));
             continue;
         };
-        if let Some(before) = find(table, whole.setting, Window::Before, ALL_CLIENTS) {
-            phases.push(phase(PhaseKind::Before, before, whole.has_updates));
+        if let Some(before) = find(table, whole_run.setting, Window::Before, ALL_CLIENTS) {
+            phases.push(phase(PhaseKind::Before, before, whole_run.has_updates));
         }
-        phases.push(phase(PhaseKind::FromFault, from_fault, whole.has_updates));
+        phases.push(phase(PhaseKind::FromFault, from_fault, whole_run.has_updates));
     }
 
     let has_latency = |phase: &&Phase| phase.latencies.iter().any(|latency| latency.value.or(latency.failed).is_some());

@@ -1,6 +1,6 @@
-//! The origin of stored runs: the scenario with its overrides, the data files, the seeds and the build.
+//! The provenance of stored runs: the scenario with its overrides, the data files, the seeds and the build.
 //!
-//! These must match for merging, adding or overwriting runs, but not for reading results.
+//! These must match to merge, add or overwrite runs, but not to read results.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,48 +13,49 @@ use crate::scenario::policies::HASH_PREFIX;
 use crate::scenario::source::{Memory, Source};
 use crate::scenario::switches::WithResettingSwitches;
 
-/// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
-/// and of the names of the metrics. A test in `tests/compat/stored.rs` prints the new value when one changes.
+/// The build ID, which identifies what this source simulates and measures. It hashes the metric names and the files in
+/// `tests/golden` that pin runs, metrics and stores. A test in `tests/compat/stored.rs` prints the new value on a
+/// change.
 pub const BUILD: &str = "9ea157139a5c";
 
-/// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
+/// The 0.1.0 releases stored no build ID. They are distinguished by format and identified by commit.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";
 pub(super) const SECOND_RELEASE: &str = "1b82a3f";
 
-/// The mark of a build that has the version 0.12.0 and the digests of earlier versions.
+/// The ID of a build that has version 0.12.0 but computes digests like earlier versions.
 const PREVIEW_OF_0_12: &str = "33d34945f9c5";
 
-/// The program and its version.
+/// Returns the program's name and version.
 pub fn program() -> String {
     format!("{} {}", env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))
 }
 
-/// A program that simulates runs. Programs compiled from one source are the same build on every machine.
+/// A build of the simulator. Binaries compiled from the same source count as the same build on every machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Build {
     /// Name and version.
     pub program: String,
-    /// The program's [`BUILD`].
+    /// The build ID; see [`BUILD`].
     pub mark: String,
 }
 
 impl Build {
-    /// This program.
+    /// Returns the running build.
     pub fn current() -> Build {
         Build { program: program(), mark: BUILD.into() }
     }
 
-    /// The major and minor version.
+    /// Returns the major and minor version.
     pub(crate) fn version(&self) -> Vec<u32> {
         self.program.split([' ', '.']).filter_map(|part| part.parse().ok()).take(2).collect()
     }
 
-    /// Whether `on` reset the settings of a mechanism in this build.
+    /// Returns whether `on` resets a mechanism's settings in this build.
     pub(crate) fn resets_switched_mechanisms(&self) -> bool {
         self.version()[..] < [0, 14][..]
     }
 
-    /// The source for a scenario text that this build has stored, without its data files.
+    /// Returns a source for scenario text that this build stored, without its data files.
     pub(super) fn scenario_source(&self, text: &str) -> Box<dyn Source> {
         let source = Memory::new("scenario.jsonc", text);
         if self.resets_switched_mechanisms() {
@@ -64,7 +65,7 @@ impl Build {
         }
     }
 
-    /// How this build hashed large contexts into its digests.
+    /// Returns how this build hashes large contexts into digests.
     pub(crate) fn context_hash(&self) -> ContextHash {
         let minor = self.program.split_once(" 0.").and_then(|(_, rest)| rest.split('.').next()?.parse::<u32>().ok());
         let is_earlier = minor.is_some_and(|minor| minor < 12) || self.mark == PREVIEW_OF_0_12;
@@ -78,15 +79,15 @@ impl fmt::Display for Build {
     }
 }
 
-/// Text from a stored file without the control characters that a terminal would obey.
+/// Replaces control characters in stored text with spaces, so that a terminal cannot interpret them.
 pub(super) fn printable(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
-/// The hash of each data file as 32 hexadecimal digits, by the name that the scenario gives it.
+/// The hash of each data file as 32 hexadecimal digits, keyed by its name in the scenario.
 pub type DataHashes = BTreeMap<String, String>;
 
-/// The runs that a journal or a directory holds. [`Provenance`] adds the build and the data files.
+/// Identifies the runs in a journal or directory. [`Provenance`] adds the build and the data files.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Header {
     /// The hash of the scenario and its overrides, as 32 hexadecimal digits.
@@ -95,17 +96,17 @@ pub struct Header {
     pub program: String,
     /// First and last seed.
     pub seeds: (u64, u64),
-    /// The shard's number, counted from 1, and the total number of shards; `None` if the sweep is not sharded.
+    /// The 1-based shard number and the shard count; `None` if the sweep is not sharded.
     pub shard: Option<(u32, u32)>,
 }
 
 impl Header {
-    /// A header for runs of this program.
+    /// Creates a header for runs of this program.
     pub fn new(scenario_hash: String, seeds: (u64, u64), shard: Option<(u32, u32)>) -> Header {
         Header { scenario_hash, program: program(), seeds, shard }
     }
 
-    /// The reason why these runs cannot be merged with those of `other`, if any. Shards are not compared.
+    /// Returns the reason, if any, why these runs cannot be merged with those of `other`. Ignores the shard.
     pub fn differs(&self, other: &Header) -> Option<String> {
         if self.program != other.program {
             return Some(format!("it was written by {}, and this is {}", self.program, other.program));
@@ -114,20 +115,20 @@ impl Header {
             return Some("it is from another scenario, or has other --set values, --axis values or bounds".into());
         }
         if self.seeds != other.seeds {
-            let [found, wanted] = [self.seeds, other.seeds].map(|(first, last)| format!("{first}..{last}"));
-            return Some(format!("it has the seeds {found}, not {wanted}"));
+            let [found, expected] = [self.seeds, other.seeds].map(|(first, last)| format!("{first}..{last}"));
+            return Some(format!("it has the seeds {found}, not {expected}"));
         }
         None
     }
 }
 
-/// The origin of the runs in a journal or a directory of results.
+/// Everything that determines the runs in a journal or results directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Provenance {
     /// Scenario, program, seeds and shard.
     pub header: Header,
-    /// The program's [`BUILD`].
+    /// The build ID; see [`BUILD`].
     pub mark: String,
     /// `None` if the data files were not recorded.
     pub data: Option<DataHashes>,
@@ -135,22 +136,22 @@ pub struct Provenance {
     pub partial: Option<(u64, u64)>,
     /// How many of the header's seeds each setting gets.
     pub sampling: Sampling,
-    /// The hashes that earlier programs gave the same scenario.
+    /// The hashes that earlier versions computed for the same scenario.
     pub(super) aliases: Vec<String>,
-    /// The series and numbers that the runs have recorded on demand.
+    /// The series and metrics that the runs recorded on demand.
     pub(super) recorded: Vec<String>,
-    /// Runs with other options are the same runs.
+    /// The summary options. Runs that differ only in these are the same runs.
     pub(super) options: SummaryOptions,
 }
 
 impl Provenance {
-    /// The provenance of a campaign's runs, or of one of its shards, in this build.
+    /// Returns the provenance of a campaign, or one of its shards, in this build.
     pub fn of(campaign: &Campaign, shard: Option<(u32, u32)>) -> Provenance {
         let header = Header::new(format!("{:032x}", campaign.loaded.hash), campaign.seeds, shard);
         Provenance::with_data(header, campaign)
     }
 
-    /// The provenance of runs in this build, with the hashes of the campaign's data files.
+    /// Creates a provenance for this build, with the hashes of the campaign's data files.
     pub(super) fn with_data(header: Header, campaign: &Campaign) -> Provenance {
         let data = campaign.loaded.files.hashes.iter().map(|(name, hash)| (name.clone(), format!("{hash:032x}")));
         let aliases = campaign.loaded.earlier_hashes().map(|hash| format!("{hash:032x}")).collect();
@@ -164,50 +165,50 @@ impl Provenance {
         }
     }
 
-    /// Results keep their journal only if a later sweep can extend it, which rules out another build's runs and partial
-    /// results.
+    /// Returns whether the results keep their journal. They do only if a later sweep can extend it, which rules out
+    /// another build's runs and partial results.
     pub(crate) fn keeps_journal(&self) -> bool {
         self.build() == Build::current() && self.partial.is_none()
     }
 
-    /// The build that simulated the runs.
+    /// Returns the build that simulated the runs.
     pub fn build(&self) -> Build {
         Build { program: self.header.program.clone(), mark: self.mark.clone() }
     }
 
-    /// Whether `stored` is a hash that this or an earlier version gives the scenario and its overrides.
+    /// Returns whether `stored` is the hash of the scenario and its overrides in this or an earlier version.
     pub(super) fn has_scenario_hash(&self, stored: &str) -> bool {
         self.header.scenario_hash == stored || self.aliases.iter().any(|alias| alias == stored)
     }
 
-    /// Returns the header with the scenario hash of `wanted`, if its own is an earlier hash of the same scenario.
-    pub(super) fn upgraded_header(&self, wanted: &Provenance) -> Header {
+    /// Returns the header, with the scenario hash of `expected` if its own is an older hash of the same scenario.
+    pub(super) fn upgraded_header(&self, expected: &Provenance) -> Header {
         let mut header = self.header.clone();
-        if wanted.has_scenario_hash(&header.scenario_hash) {
-            header.scenario_hash.clone_from(&wanted.header.scenario_hash);
+        if expected.has_scenario_hash(&header.scenario_hash) {
+            header.scenario_hash.clone_from(&expected.header.scenario_hash);
         }
         header
     }
 
-    /// A text that identifies the runs within one build. It leaves out the aliases, which depend on whitespace.
+    /// Returns a string that identifies the runs within one build. It omits the aliases, which depend on whitespace.
     pub(crate) fn identity(&self) -> String {
         format!("{:?}", Provenance { aliases: Vec::new(), ..self.clone() })
     }
 
-    /// Why these runs cannot be joined with the wanted ones, apart from their shards.
-    pub fn differs(&self, wanted: &Provenance) -> Option<String> {
-        if self.build() != wanted.build() {
-            return Some(format!("it was written by {}, and this is {}", self.build(), wanted.build()));
+    /// Returns the reason, if any, why these runs cannot be merged with `expected`. Ignores the shard.
+    pub fn differs(&self, expected: &Provenance) -> Option<String> {
+        if self.build() != expected.build() {
+            return Some(format!("it was written by {}, and this is {}", self.build(), expected.build()));
         }
-        if self.sampling != wanted.sampling {
-            return Some(format!("it is of {}, and not of {}", described(self.sampling), described(wanted.sampling)));
+        if self.sampling != expected.sampling {
+            return Some(format!("it is of {}, and not of {}", described(self.sampling), described(expected.sampling)));
         }
-        let files = || changed_files(self.data.as_ref(), wanted.data.as_ref());
-        let lacking = wanted.recorded.iter().find(|name| !self.recorded.contains(name));
-        self.upgraded_header(wanted)
-            .differs(&wanted.header)
+        let files = || changed_files(self.data.as_ref(), expected.data.as_ref());
+        let missing = expected.recorded.iter().find(|name| !self.recorded.contains(name));
+        self.upgraded_header(expected)
+            .differs(&expected.header)
             .or_else(|| Some(format!("it was run with {}", files()?)))
-            .or_else(|| Some(format!("its runs did not record {}; give it to `--show` when they begin", lacking?)))
+            .or_else(|| Some(format!("its runs did not record {}; give it to `--show` when they begin", missing?)))
     }
 }
 
@@ -227,17 +228,17 @@ impl From<Header> for Provenance {
     }
 }
 
-/// Which data files or policies differ, if both sides have recorded theirs and any does.
+/// Describes the data files or policies that differ. Returns `None` if none do, or if either side lacks hashes.
 pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashes>) -> Option<String> {
     let first = first?;
     let other = other?;
     let names = first.keys().chain(other.keys().filter(|name| !first.contains_key(*name)));
     let changed: Vec<&str> = names.filter(|name| first.get(*name) != other.get(*name)).map(String::as_str).collect();
-    let what = if changed.iter().all(|name| name.starts_with(HASH_PREFIX)) { "code" } else { "data" };
+    let kind = if changed.iter().all(|name| name.starts_with(HASH_PREFIX)) { "code" } else { "data" };
     if changed.is_empty() {
         return None;
     }
-    Some(printable(&format!("other {what} in {}", changed.join(", "))))
+    Some(printable(&format!("other {kind} in {}", changed.join(", "))))
 }
 
 /// Describes a sampling rule for messages.

@@ -30,7 +30,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// Reads a CSV text, whose cells are numbers or empty except in columns of texts. Errors name `path`.
+    /// Parses CSV text. Cells must be numeric or empty, except in columns accepted by `is_text`. Errors name `path`.
     pub(crate) fn parse(path: &Path, text: &[u8], is_text: impl Fn(&str) -> bool) -> Result<Table, StoredError> {
         let line = |position: Option<&Position>| position.map_or(0, Position::line);
         let mut reader = csv::Reader::from_reader(text);
@@ -52,28 +52,28 @@ impl Table {
         Ok(Table { columns: ColumnIndex::from_header(&header), header, rows })
     }
 
-    /// Names of the columns, in order.
+    /// Returns the column names in order.
     pub fn header(&self) -> &[String] {
         &self.header
     }
 
-    /// The rows, in order.
+    /// Returns the rows in order.
     pub fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.rows.iter().map(|cells| Row { table: self, cells })
     }
 
-    /// The numbers of a table of settings: the columns that have an interval, and the totals of all runs.
+    /// Returns the metric columns of a settings table: those with an interval, and the totals over all runs.
     pub(crate) fn metrics(&self) -> Vec<String> {
         let pairs = self.header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
         pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(|name| is_total_column(name))).cloned().collect()
     }
 
-    /// The place of a column.
+    /// Returns the index of a column.
     pub(crate) fn index(&self, column: &str) -> Option<usize> {
         self.columns.position(column)
     }
 
-    /// Whether it has a column.
+    /// Returns whether the table has `column`.
     pub fn has(&self, column: &str) -> bool {
         self.columns.position(column).is_some()
     }
@@ -92,33 +92,38 @@ pub struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
-    /// The text of a cell; empty if there is no such column.
+    /// Returns the text of a cell, or an empty string if there is no such column.
     pub fn text(&self, column: &str) -> &'a str {
-        self.table.columns.position(column).and_then(|at| self.cells.get(at)).map(unescape_formula).unwrap_or_default()
+        self.table
+            .columns
+            .position(column)
+            .and_then(|index| self.cells.get(index))
+            .map(unescape_formula)
+            .unwrap_or_default()
     }
 
-    /// The texts of all cells, in order.
+    /// Returns the text of each cell in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &'a str> {
         self.cells.iter().map(unescape_formula)
     }
 
-    /// The number of a cell, if it holds one.
+    /// Parses a cell as a number.
     pub fn number(&self, column: &str) -> Option<f64> {
         self.text(column).parse().ok()
     }
 
-    /// The number of the cell at a place that [`Table::index`] has given.
+    /// Parses the cell at an index from [`Table::column_index`] as a number.
     pub(crate) fn number_at(&self, index: usize) -> Option<f64> {
         self.cells.get(index)?.parse().ok()
     }
 
-    /// The number in each cell, in order; `None` for a cell that holds no number.
+    /// Parses each cell in order, yielding `None` for non-numeric cells.
     pub(crate) fn numbers(&self) -> impl Iterator<Item = Option<f64>> {
         self.cells.iter().map(|cell| cell.parse().ok())
     }
 }
 
-/// One run: `results/<name>/run-<seed>`.
+/// The files of one run, usually in `results/<name>/run-<seed>`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunFiles {
     pub path: PathBuf,
@@ -140,7 +145,7 @@ pub struct RunFiles {
     pub(crate) store: Store,
 }
 
-/// A sweep: `results/<name>/sweep`.
+/// The files of a sweep, usually in `results/<name>/sweep`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SweepFiles {
     pub path: PathBuf,
@@ -174,17 +179,17 @@ pub struct SweepFiles {
 }
 
 impl SweepFiles {
-    /// The number of runs, also of those in which the simulator failed.
+    /// Returns the number of runs, including those in which the simulator failed.
     pub(crate) fn run_count(&self) -> usize {
         self.runs.rows.len()
     }
 }
 
-/// Columns that hold texts, besides those of axes.
+/// The non-numeric columns, apart from axes.
 const TEXTS: [&str; 11] =
     ["digest", "status", "faults", "op", "outcome", "window", "axis", "metric", "quorum", "versus", "independent"];
 
-/// What a directory of results holds.
+/// The contents of a results directory.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Results {
     /// Results of one run.
@@ -215,12 +220,12 @@ impl Results {
         }
     }
 
-    /// The build that simulated the runs.
+    /// Returns the build that simulated the runs.
     pub(crate) fn build(&self) -> Build {
         self.manifest().build()
     }
 
-    /// What pages and figures leave out because the format of these results lacks it, as a sentence.
+    /// Describes what pages and figures omit because the stored format lacks it.
     pub(crate) fn omissions(&self) -> Option<String> {
         let missing = match self {
             Results::Run(_) => "a valid interval of P(fresh), and the failed operations and recovery time of faults",
@@ -233,28 +238,28 @@ impl Results {
         Some(format!("Left out, because results of {build} lack them: {missing}."))
     }
 
-    /// Reads one directory: of a run or of a sweep.
+    /// Reads the directory of a run or a sweep.
     ///
     /// # Errors
-    /// What is missing, damaged, edited or in a later format, and in which file.
+    /// Fails if a file is missing, damaged, edited or in a newer format. The error names the file.
     pub fn read(path: &Path) -> Result<Results, String> {
         Ok(Results::of_directory(path)?)
     }
 
     pub(crate) fn of_directory(path: &Path) -> Result<Results, StoredError> {
-        let written = StoredResults::read(path)?;
-        if written.declared.shard.is_some() {
+        let stored = StoredResults::read(path)?;
+        if stored.declared.shard.is_some() {
             return Err(Cause::IsShard.at(path));
         }
-        let manifest = written.declared.clone();
-        let is_sweep = written.declared.is_of_a_sweep();
-        Results::made(&Store::Directory(Box::new(written)), manifest, is_sweep)
+        let manifest = stored.declared.clone();
+        let is_sweep = stored.declared.is_of_a_sweep();
+        Results::made(&Store::Directory(Box::new(stored)), manifest, is_sweep)
     }
 
     /// Reads results from files that exist only in memory.
     ///
     /// # Errors
-    /// A file is missing, or lacks what the page and the figures need.
+    /// Fails if a file is missing, or lacks data that the page and figures need.
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
         let files: BTreeMap<_, _> = files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect();
         let is_sweep = files.contains_key("runs.csv");
@@ -323,7 +328,7 @@ impl Results {
     /// Shards are skipped.
     ///
     /// # Errors
-    /// There are no results, or some cannot be read.
+    /// Fails if there are no results, or if some cannot be read.
     pub fn open(path: &Path) -> Result<Vec<Results>, String> {
         Ok(Results::all_in(path)?)
     }
@@ -341,7 +346,7 @@ impl Results {
     }
 }
 
-/// Reads a table whose columns hold numbers, except [`TEXTS`] and `text_columns`.
+/// Reads a table whose columns are numeric, except [`TEXT_COLUMNS`] and `text_columns`.
 fn read_table(store: &Store, name: &str, text_columns: &[&str]) -> Result<Table, StoredError> {
     Table::parse(&store.path_of(name), &store.bytes(name)?, |column| {
         TEXTS.contains(&column) || text_columns.contains(&column)

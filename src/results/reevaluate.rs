@@ -13,7 +13,7 @@ use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::backfill::{Backfill, Missing};
 use crate::campaign::runs::facts::{Fact, FactValue, Facts};
 
-/// Tells `replay` that the runs were recorded for other bounds, so a new sweep may store more or less of them.
+/// A marker telling `replay` that the runs were recorded for other bounds, so a new sweep may store different data.
 pub(crate) const RECORDED_EARLIER: &str = "the numbers of an earlier sweep";
 
 pub(crate) enum LoadError {
@@ -43,8 +43,8 @@ pub(crate) fn load(store: &Store, origin: Provenance, campaign: &Campaign) -> Re
                 return Err(LoadError::Missing(Missing::Property(property)));
             }
             backfill.complete(&mut record).map_err(LoadError::Missing)?;
-            let line = Shelf::in_memory(&record, &encoder);
-            aggregate.insert_stored(record, line, 0);
+            let reader = Shelf::in_memory(&record, &encoder);
+            aggregate.insert_stored(record, reader, 0);
             Ok(())
         },
     )?;

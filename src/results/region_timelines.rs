@@ -1,4 +1,4 @@
-//! The files of a sweep that keeps the timelines of its runs: `regions.csv` and `timelines.csv`.
+//! Writes `regions.csv` and `timelines.csv` for sweeps that keep per-region timelines, and reads the latter back.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,16 +11,16 @@ use crate::measure::number::decimal;
 
 pub(super) const TIMELINES: &str = "timelines.csv";
 
-/// The minimum number of operations in a bucket for a meaningful share.
+/// The minimum number of operations in a bucket for a meaningful rate.
 const OPERATIONS_FEW: f64 = 20.0;
 
-/// One bucket of a case. Each number is that of the region where it is worst.
+/// One time bucket of a case. Each field is the worst value over all regions.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub(crate) struct WorstBucket {
     pub from_ms: f64,
     pub to_ms: f64,
     pub phase: Option<Phase>,
-    /// The shares of failed operations and of stale reads.
+    /// The rates of failed operations and stale reads.
     pub failed: f64,
     pub stale: f64,
     pub read_p99_ms: Option<f64>,
@@ -32,7 +32,7 @@ pub(crate) enum Phase {
     Recovery,
 }
 
-/// The buckets of one region, in the order of time.
+/// The buckets of one region in chronological order.
 #[derive(Default)]
 struct RegionCounts {
     starts: Vec<u64>,
@@ -52,14 +52,14 @@ impl Count {
     }
 }
 
-/// The share in one bucket. A bucket with events and few trials is pooled with its neighbours.
-fn pooled_share(buckets: &[Count], at: usize) -> f64 {
-    let mut pool = buckets[at];
+/// Returns the event rate of one bucket. A bucket with events but few trials is pooled with its neighbours.
+fn pooled_share(buckets: &[Count], index: usize) -> f64 {
+    let mut pool = buckets[index];
     if pool.events == 0.0 {
         return 0.0;
     }
-    let mut earlier = buckets[..at].iter().rev();
-    let mut later = buckets[at + 1..].iter();
+    let mut earlier = buckets[..index].iter().rev();
+    let mut later = buckets[index + 1..].iter();
     while pool.trials < OPERATIONS_FEW && earlier.len() + later.len() > 0 {
         for neighbour in earlier.next().into_iter().chain(later.next()) {
             pool.events += neighbour.events;
@@ -69,12 +69,12 @@ fn pooled_share(buckets: &[Count], at: usize) -> f64 {
     pool.share()
 }
 
-/// The buckets of `timelines.csv` by setting, in the order of time.
+/// Returns the buckets of `timelines.csv` by setting, in chronological order.
 ///
 /// # Errors
-/// The name of a column in which a row has no number.
+/// Returns the name of a column in which a row lacks a number.
 pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<WorstBucket>>, &'static str> {
-    let mut all: BTreeMap<usize, BTreeMap<u64, WorstBucket>> = BTreeMap::new();
+    let mut by_setting: BTreeMap<usize, BTreeMap<u64, WorstBucket>> = BTreeMap::new();
     let mut regions: BTreeMap<(usize, String), RegionCounts> = BTreeMap::new();
     for row in timelines.rows() {
         let number = |column| row.number(column).filter(|number| number.is_finite()).ok_or(column);
@@ -85,7 +85,7 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
         let setting = number("setting")? as usize;
         let start = (from_ms * 1e6) as u64;
         let empty = WorstBucket { from_ms, to_ms, phase, ..WorstBucket::default() };
-        let bucket = all.entry(setting).or_default().entry(start).or_insert(empty);
+        let bucket = by_setting.entry(setting).or_default().entry(start).or_insert(empty);
         bucket.read_p99_ms =
             bucket.read_p99_ms.into_iter().chain(number("get.latency_ok.p99_ms").ok()).reduce(f64::max);
 
@@ -95,22 +95,25 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
         region.stale.push(Count { events: number("stale")?, trials: number("reads")? });
     }
     for ((setting, _), region) in regions {
-        for (at, start) in region.starts.iter().enumerate() {
-            let bucket = all.entry(setting).or_default().entry(*start).or_default();
-            // Closed-loop clients start few operations while they wait for failures, so repeated failures stand alone.
-            let failures = region.failed[at];
-            let failed = if failures.events > 1.0 { failures.share() } else { pooled_share(&region.failed, at) };
+        for (index, start) in region.starts.iter().enumerate() {
+            let bucket = by_setting.entry(setting).or_default().entry(*start).or_default();
+            // Closed-loop clients start few operations while they wait for failures, so don't pool repeated failures.
+            let failures = region.failed[index];
+            let failed = if failures.events > 1.0 { failures.share() } else { pooled_share(&region.failed, index) };
             bucket.failed = bucket.failed.max(failed);
-            bucket.stale = bucket.stale.max(pooled_share(&region.stale, at));
+            bucket.stale = bucket.stale.max(pooled_share(&region.stale, index));
         }
     }
-    Ok(all.into_iter().map(|(setting, worst_buckets)| (setting, worst_buckets.into_values().collect())).collect())
+    Ok(by_setting
+        .into_iter()
+        .map(|(setting, worst_buckets)| (setting, worst_buckets.into_values().collect()))
+        .collect())
 }
 
 /// Builds `regions.csv` and `timelines.csv`.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
     let run = ["setting", "seed", "region"];
     let counts = ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"];
@@ -119,11 +122,11 @@ pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<
     let mut last_setting = None;
     aggregate.visit(|run, row| {
         let Some(timeline) = &row.course else { return };
-        let of_run = [run.setting.to_string(), run.seed.to_string()];
-        regions.extend(window_rows(timeline).map(|cells| [&of_run[..], &cells].concat()));
+        let run_cells = [run.setting.to_string(), run.seed.to_string()];
+        regions.extend(window_rows(timeline).map(|cells| [&run_cells[..], &cells].concat()));
         // Keep only the timeline of each setting's first seed, since all seeds would take up most of the directory.
         if last_setting.replace(run.setting) != Some(run.setting) {
-            timelines.extend(bucket_rows(timeline).map(|cells| [&of_run[..], &cells].concat()));
+            timelines.extend(bucket_rows(timeline).map(|cells| [&run_cells[..], &cells].concat()));
         }
     })?;
     Ok(vec![("regions.csv", csv(regions)), (TIMELINES, csv(timelines))])
@@ -150,16 +153,16 @@ fn window_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
 fn bucket_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
     let buckets = timeline.load_ends.div_ceil(timeline.bucket.max(1)) as usize;
     timeline.regions.iter().flat_map(move |region| {
-        (0..buckets).map(move |at| {
-            let from = at as u64 * timeline.bucket;
+        (0..buckets).map(move |index| {
+            let from = index as u64 * timeline.bucket;
             let to = from.saturating_add(timeline.bucket).min(timeline.load_ends);
             let covers = |spans: &[(u64, u64)]| spans.iter().any(|span| (span.0..span.1).contains(&from.midpoint(to)));
             let phases = [("fault", &timeline.faults), ("recovery", &timeline.recoveries)];
             let phase = phases.into_iter().find(|(_, spans)| covers(spans)).map_or("", |(phase, _)| phase);
             let counts = [&region.operations, &region.failed, &region.reads, &region.stale];
-            let counts = counts.map(|counts| counts.get(at).unwrap_or(&0).to_string());
+            let counts = counts.map(|counts| counts.get(index).unwrap_or(&0).to_string());
             let first = [region.name.clone(), milliseconds(Some(from)), milliseconds(Some(to)), phase.into()];
-            [&first[..], &counts, &[milliseconds(region.read_p99.get(at).copied().flatten())]].concat()
+            [&first[..], &counts, &[milliseconds(region.read_p99.get(index).copied().flatten())]].concat()
         })
     })
 }
@@ -171,8 +174,8 @@ mod tests {
     #[test]
     fn a_quiet_bucket_is_pooled_until_it_has_twenty_trials() {
         let buckets = [1.0, 0.0, 2.0, 0.0, 0.0, 4.0].map(|events| Count { events, trials: 5.0 });
-        let shares = [0, 1, 2, 5].map(|at| pooled_share(&buckets, at));
-        assert_eq!(shares, [3.0 / 20.0, 0.0, 3.0 / 25.0, 6.0 / 20.0]);
+        let rates = [0, 1, 2, 5].map(|index| pooled_share(&buckets, index));
+        assert_eq!(rates, [3.0 / 20.0, 0.0, 3.0 / 25.0, 6.0 / 20.0]);
         assert_eq!(pooled_share(&buckets[..2], 0), 1.0 / 10.0);
     }
 }

@@ -1,4 +1,4 @@
-//! Lets a larger sweep into the same directory reuse the runs of a finished sweep.
+//! Lets a larger sweep reuse the runs of a finished sweep in the same directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,41 +19,41 @@ use crate::scenario::show::Shown;
 #[derive(Debug)]
 pub struct EarlierRuns {
     shelf: Arc<Shelf>,
-    /// Where the line of each setting and seed begins.
+    /// The byte offset of each line, by setting and seed.
     offsets: BTreeMap<(u32, u64), u64>,
 }
 
 impl EarlierRuns {
-    /// Opens the runs in a directory, if they are intact, have the same origin as the campaign, and the campaign
-    /// extends them.
+    /// Opens the runs in `path` if they are intact, have the campaign's provenance, and the campaign extends them.
     pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
         if mutant::planted().is_some() {
             return None;
         }
         let stored = StoredResults::read(path).ok()?;
-        let wanted = Provenance::of(campaign, None);
-        let has_all = wanted.recorded.iter().all(|name| stored.declared.recorded.contains(name));
+        let expected = Provenance::of(campaign, None);
+        let has_all_metrics = expected.recorded.iter().all(|name| stored.declared.recorded.contains(name));
         let found = stored.declared.provenance();
         let earlier = Provenance {
-            header: found.upgraded_header(&wanted),
-            aliases: wanted.aliases.clone(),
-            recorded: wanted.recorded.clone(),
+            header: found.upgraded_header(&expected),
+            aliases: expected.aliases.clone(),
+            recorded: expected.recorded.clone(),
             ..found
         };
         let (first, last) = stored.declared.seeds_run()?;
         let (from, to) = campaign.seeds;
-        let has_room = from <= first && last <= to && (from == first || campaign.sampling == Sampling::Fixed);
+        let covers_seeds = from <= first && last <= to && (from == first || campaign.sampling == Sampling::Fixed);
         let continues =
-            has_room && campaign.sampling.continues(earlier.sampling, (last.checked_sub(first)? + 1) as usize);
+            covers_seeds && campaign.sampling.continues(earlier.sampling, (last.checked_sub(first)? + 1) as usize);
         // An identical sweep reuses no runs, so that a user can repeat a sweep to check that it gives the same results.
-        let is_repeat = earlier == wanted
+        let is_repeat = earlier == expected
             && campaign.sampling == Sampling::Fixed
             && campaign.rank_by.is_none()
             && has_same_columns_and_figures(path, &campaign.loaded.shown);
         let header = Header { seeds: campaign.seeds, ..earlier.header };
         if !continues
             || is_repeat
-            || (Provenance { header, sampling: wanted.sampling, options: wanted.options.clone(), ..earlier }) != wanted
+            || (Provenance { header, sampling: expected.sampling, options: expected.options.clone(), ..earlier })
+                != expected
         {
             return None;
         }
@@ -61,43 +61,44 @@ impl EarlierRuns {
         let journal_path = path.join(journal::FINISHED);
         let mut codec = Codec::for_campaign(campaign);
         let mut offsets = BTreeMap::new();
-        let note = |record: Record, at| offsets.insert((record.kept.setting, record.kept.seed), at).is_none();
-        journal::read_with(&journal_path, |_| None, journal::Damage::Refuse, &mut codec, note).ok()?;
-        // Runs that lack a number which is now asked for are simulated again.
-        if !has_all {
+        let index_run =
+            |record: Record, offset| offsets.insert((record.kept.setting, record.kept.seed), offset).is_none();
+        journal::read_with(&journal_path, |_| None, journal::Damage::Refuse, &mut codec, index_run).ok()?;
+        // Runs that lack a newly requested metric are simulated again.
+        if !has_all_metrics {
             offsets.clear();
         }
         Some(EarlierRuns { shelf: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
     }
 
-    /// Whether the run with this setting and seed is available.
+    /// Returns whether the run with this setting and seed is available.
     #[cfg(feature = "cli")]
     pub fn has(&self, setting: u32, seed: u64) -> bool {
         self.offsets.contains_key(&(setting, seed))
     }
 
-    /// A run as [`Codec::text`] writes it; `None` if it is not among them, or cannot be read any more.
+    /// Returns a run as [`Codec::text`] encodes it, or `None` if it is missing or no longer readable.
     pub fn text(&self, setting: u32, seed: u64) -> Option<String> {
         self.shelf.text(*self.offsets.get(&(setting, seed))?).ok()
     }
 }
 
-/// The digests in a journal by setting and seed, as far as it can be read; none if it is not of the `wanted` runs.
-pub(crate) fn digests(path: &Path, campaign: &Campaign, wanted: Option<&Provenance>) -> BTreeMap<(u32, u64), u128> {
+/// Returns the digests in the readable part of a journal, by setting and seed. Empty if it does not match `expected`.
+pub(crate) fn digests(path: &Path, campaign: &Campaign, expected: Option<&Provenance>) -> BTreeMap<(u32, u64), u128> {
     let mut digests = BTreeMap::new();
-    let note = |Record { kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
-    // What is wrong with the journal is reported when the sweep opens it.
+    let add_digest = |Record { kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
+    // Journal errors are reported when the sweep opens it.
     let _ = journal::read_with(
         path,
-        |found| found.differs(wanted?),
+        |found| found.differs(expected?),
         Damage::Drop,
         &mut Codec::for_campaign(campaign),
-        note,
+        add_digest,
     );
     digests
 }
 
-/// Whether stored results have the columns and figures that are asked for, and no others.
+/// Returns whether stored results have exactly the requested columns and figures.
 fn has_same_columns_and_figures(path: &Path, shown: &Shown) -> bool {
     let Ok(stored) = Store::open(path).and_then(|store| store.value::<SummaryOfSweep>(SUMMARY)) else { return true };
     let columns = stored.columns.iter().filter(|column| column.asked).filter_map(|column| column.query());

@@ -1,4 +1,4 @@
-//! A directory of results. It is checked for writability before the simulation, and then filled file by file.
+//! Writes a results directory. It is checked for writability before the simulation, and then filled file by file.
 //!
 //! Each file appears atomically: it is written under another name, synced to disk and renamed. The manifest comes last
 //! and lists all other files.
@@ -22,21 +22,21 @@ use super::unfinished::{self, UnfinishedList};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 
-/// A results directory that this process has locked for writing. The system releases the lock when the process ends,
-/// however it ends.
+/// A results directory that this process has locked for writing. The operating system releases the lock even if the
+/// process is killed.
 #[derive(Debug)]
 pub struct RunDir {
     path: PathBuf,
     _lock: DirectoryLock,
     runs: Provenance,
     written: Vec<(String, u128)>,
-    /// The files of earlier results, the manifest first. They stay until the first new file is complete, so that a
-    /// stopped run destroys nothing.
+    /// The files of earlier results, manifest first. They stay until the first new file is complete, so that an
+    /// interrupted run destroys nothing.
     earlier: Vec<String>,
     unfinished: Option<UnfinishedList>,
     /// The other build whose results were in the directory, and the path of their backup.
     set_aside: Option<(Build, PathBuf)>,
-    /// The other runs that were in the directory, in words.
+    /// Descriptions of the other runs that were in the directory.
     pub(crate) losses: Vec<String>,
 }
 
@@ -59,27 +59,27 @@ impl OverwritePolicy {
 }
 
 impl RunDir {
-    /// Makes the directory if it is missing and makes sure that it can be written. One that holds anything but
-    /// earlier results of the same runs is refused, unless it may be overwritten.
+    /// Creates the directory if needed, locks it, and checks that it is writable.
     ///
     /// # Errors
-    /// If it is a file, cannot be made or written, holds something else, or another process writes there.
-    pub fn prepare(path: &Path, runs: &Header, may: OverwritePolicy) -> Result<RunDir, OutputError> {
-        RunDir::prepare_for(path, &runs.clone().into(), may.permission())
+    /// Fails if `path` is a file, cannot be created or written, or is locked by another process. Unless `policy` allows
+    /// overwriting, also fails if it holds anything but earlier results of the same runs.
+    pub fn prepare(path: &Path, runs: &Header, policy: OverwritePolicy) -> Result<RunDir, OutputError> {
+        RunDir::prepare_for(path, &runs.clone().into(), policy.permission())
     }
 
-    /// Prepares a directory for results like [`RunDir::prepare`], and also compares and records the data files.
+    /// Like [`RunDir::prepare`], but also compares and records the data files.
     pub(crate) fn prepare_for(
         path: &Path,
         runs: &Provenance,
         permission: Permission<'_>,
     ) -> Result<RunDir, OutputError> {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
-        let system = |error: std::io::Error| fail(error.to_string());
+        let wrap_io_error = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
             return Err(fail("is a file, but a directory is needed".into()));
         }
-        fs::create_dir_all(path).map_err(system)?;
+        fs::create_dir_all(path).map_err(wrap_io_error)?;
         let Some(lock) = DirectoryLock::acquire(path) else {
             return Err(fail("another process is writing results here; --out names another directory".into()));
         };
@@ -87,8 +87,8 @@ impl RunDir {
         let contents = Contents::read(path, runs)?;
         contents.admit(permission)?;
         let probe = path.join("writable.partial");
-        files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(system)?;
-        let set_aside = contents.set_aside(permission)?;
+        files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(wrap_io_error)?;
+        let backup = contents.set_aside(permission)?;
 
         Ok(RunDir {
             path: path.to_path_buf(),
@@ -98,16 +98,16 @@ impl RunDir {
             losses: contents.losses(),
             earlier: contents.files_to_remove,
             unfinished: None,
-            set_aside,
+            set_aside: backup,
         })
     }
 
-    /// The other build whose results were in the directory, and the path of their backup.
+    /// Returns the other build whose results were in the directory, and the path of their backup.
     pub(crate) fn set_aside(&self) -> Option<&(Build, PathBuf)> {
         self.set_aside.as_ref()
     }
 
-    /// Lists a file that is about to appear. Before the first one, it removes earlier results.
+    /// Adds a file to the unfinished list before it is published. The first call removes earlier results.
     fn announce(&mut self, name: &str) -> Result<(), OutputError> {
         let list = match &mut self.unfinished {
             Some(list) => list,
@@ -117,7 +117,7 @@ impl RunDir {
         std::mem::take(&mut self.earlier).iter().try_for_each(|name| self.remove(name))
     }
 
-    /// Notes a file that has appeared. The manifest is the last one.
+    /// Records the hash of a published file. The manifest comes last and completes the directory.
     fn record(&mut self, name: &str, hash: u128) -> Result<(), OutputError> {
         self.written.push((name.to_string(), hash));
         if name == MANIFEST {
@@ -130,18 +130,18 @@ impl RunDir {
     /// Removes a file if it exists.
     ///
     /// # Errors
-    /// The file cannot be removed.
+    /// Fails if the file cannot be removed.
     pub fn remove(&self, name: &str) -> Result<(), OutputError> {
         let path = self.path.join(name);
         files::remove(&path).map_err(failed(&path))
     }
 
-    /// The path of the directory.
+    /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The origin of the runs that it is for.
+    /// Returns the provenance of the runs being written.
     pub(crate) fn provenance(&self) -> &Provenance {
         &self.runs
     }
@@ -149,17 +149,17 @@ impl RunDir {
     /// Writes one file atomically.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), OutputError> {
         self.announce(name)?;
         files::replace(&self.path.join(name), bytes)?;
         self.record(name, xxh3_128(bytes))
     }
 
-    /// Begins a file that is written piece by piece while a run goes on. It appears when it is [kept](RunDir::keep).
+    /// Starts a file that is written incrementally during a run. [`RunDir::keep`] publishes it.
     ///
     /// # Errors
-    /// As [`RunDir::write`].
+    /// See [`RunDir::write`].
     pub fn begin(&self, name: &str) -> Result<PartialFile, OutputError> {
         let partial = self.path.join(format!("{name}.partial"));
         let file = files::create(&partial).map_err(failed(&partial))?;
@@ -170,7 +170,7 @@ impl RunDir {
     /// instead.
     ///
     /// # Errors
-    /// As [`RunDir::write`].
+    /// See [`RunDir::write`].
     pub fn keep(&mut self, name: &str, written: std::io::Result<PartialFile>) -> Result<(), OutputError> {
         if written.is_ok() {
             self.announce(name)?;
@@ -184,10 +184,10 @@ impl RunDir {
         self.record(name, hash)
     }
 
-    /// Writes a file piece by piece, whole or not at all.
+    /// Streams a file's contents from `write` and publishes it atomically.
     ///
     /// # Errors
-    /// As [`RunDir::write`], and what `write` says.
+    /// Fails like [`RunDir::write`], or if `write` fails.
     pub fn stream(
         &mut self,
         name: &str,
@@ -198,10 +198,10 @@ impl RunDir {
         self.keep(name, written.map(|()| file))
     }
 
-    /// Writes the manifest: what was run, by what, and the hashes of all files written.
+    /// Writes the manifest, which records the provenance of the runs and the hashes of all files written.
     ///
     /// # Errors
-    /// As [`RunDir::write`].
+    /// See [`RunDir::write`].
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
         sort::ascending(&mut self.written);
         self.write(MANIFEST, manifest.text(&self.runs, &self.written).as_bytes())
@@ -215,7 +215,7 @@ pub struct Manifest<'a> {
     pub scenario_hash: &'a str,
     /// The overrides from the command line, as paths and values.
     pub set: &'a [(String, String)],
-    /// The shard's number, counted from 1, and the total number of shards.
+    /// The 1-based shard number and the shard count.
     pub shard: Option<(u32, u32)>,
     /// All seeds, in order.
     pub seeds: &'a [u64],
@@ -224,7 +224,7 @@ pub struct Manifest<'a> {
 }
 
 impl Manifest<'_> {
-    /// The text of the manifest file, with the origin of the runs and the hashes of the other files, sorted by name.
+    /// Renders the manifest file, with the provenance of `runs` and the hashes of the other files, sorted by name.
     pub(crate) fn text(&self, runs: &Provenance, files: &[(String, u128)]) -> String {
         let mut manifest = self.declared();
         manifest.record(runs);
@@ -232,7 +232,7 @@ impl Manifest<'_> {
         sealed(&manifest.encode())
     }
 
-    /// The manifest as JSON, including the name and build of this program.
+    /// Returns the manifest as JSON, including this program's name and build ID.
     pub fn json(&self) -> Json {
         self.declared().encode()
     }
@@ -292,10 +292,10 @@ mod tests {
         run.write("a.csv", b"x\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
         drop(run);
-        let mut again =
+        let mut second_run =
             RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("the same scenario may run again");
         assert_eq!(sorted_entries(path).expect("it is there"), ["a.csv", "manifest.json"], "nothing is new yet");
-        again.write("b.csv", b"x\n").expect("it can be written");
+        second_run.write("b.csv", b"x\n").expect("it can be written");
         assert_eq!(
             sorted_entries(path).expect("it is there"),
             ["b.csv", unfinished::NAME],
@@ -322,21 +322,21 @@ mod tests {
         let mut run = RunDir::prepare(path, &runs("abc", 1), OverwritePolicy::Begin).expect("it can be made");
         run.write("a.csv", b"x\n1\n").expect("it can be written");
         run.finish(&manifest_for("abc")).expect("it can be written");
-        let is_refused = || StoredResults::open(path).and_then(|written| written.verify("a.csv")).is_err();
+        let is_refused = || StoredResults::open(path).and_then(|stored| stored.verify("a.csv")).is_err();
         assert!(!is_refused());
         for name in ["a.csv", "manifest.json"] {
-            let whole = fs::read(path.join(name)).expect("it is there");
-            for at in 0..whole.len() {
+            let original = fs::read(path.join(name)).expect("it is there");
+            for offset in 0..original.len() {
                 for mask in [1, 2, 16, 32, 128] {
-                    let mut damaged = whole.clone();
-                    damaged[at] ^= mask;
+                    let mut damaged = original.clone();
+                    damaged[offset] ^= mask;
                     fs::write(path.join(name), damaged).expect("it can be written");
-                    assert!(is_refused(), "byte {at} of {name} with the bits {mask:#b} turned");
+                    assert!(is_refused(), "byte {offset} of {name} with the bits {mask:#b} turned");
                 }
-                fs::write(path.join(name), &whole[..at]).expect("it can be written");
-                assert!(is_refused(), "{name} cut to {at} bytes");
+                fs::write(path.join(name), &original[..offset]).expect("it can be written");
+                assert!(is_refused(), "{name} cut to {offset} bytes");
             }
-            fs::write(path.join(name), whole).expect("it can be written");
+            fs::write(path.join(name), original).expect("it can be written");
         }
         assert!(!is_refused());
     }

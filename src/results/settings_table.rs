@@ -1,4 +1,4 @@
-//! The table of `--details` that compares the settings of a sweep: which columns it has.
+//! Chooses the columns of the `--details` table, which compares the settings of a sweep.
 //!
 //! A column uses the same window and kind of average as the sentences around the table, so that their numbers agree.
 
@@ -38,69 +38,72 @@ use crate::scenario::Loaded;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;
-/// If as many columns tell the settings apart, a further one is added only for the mechanism that an axis sets.
+/// Once this many columns distinguish the settings, more are added only for a mechanism that an axis sets.
 const TELLING_ENOUGH: usize = 3;
 
 record! {
-    /// One number of each setting.
+    /// One metric, with a value for each setting.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Column {
-        /// The path of a metric, or the kind of a harm, whose share it is.
+        /// The path of a metric, or the kind of harm whose rate the column shows.
         pub of: String,
-        /// The window, clients or nodes that it is narrowed to, such as `in before`.
+        /// The window, clients or nodes that the column is restricted to, such as `in before`.
         pub narrowed: String [Sparse],
         pub average: Average,
-        /// The limit of its bound.
+        /// The limit of the bound on this metric.
         pub limit: Option<f64> [Sparse],
-        /// Whether `show` or `--show` asked for it.
+        /// Whether `show` or `--show` requested the column.
         pub asked: bool [Sparse],
-        /// If much of such a count falls into `settle`, which it leaves out: the most of any setting. Since format 10.
+        /// The part of a count that falls into `settle` and is excluded, if large: the maximum over all settings. Since
+        /// format 10.
         pub in_settle: Option<f64> [Sparse],
-        /// If it is there because settings or groups are furthest apart in this place. Since format 9.
+        /// The window and clients where settings or groups differ most, if that is why the column was added. Since
+        /// format 9.
         pub apart: Option<WindowAndClients> [Sparse],
-        /// Whether it is stored only for programs, because screens show another column in its place, or it is an idle
-        /// number of a topic. Since format 9.
+        /// Whether the column is stored only for programs, because another is displayed in its place or it is an
+        /// uninformative metric of a topic. Since format 9.
         pub is_hidden: bool [Sparse],
-        /// Whether it is a metric that the settings change. Tables begin with such columns, and they get figures. Since format 12.
+        /// Whether the metric varies with the settings. Such columns come first and get figures. Since format 12.
         pub leads: bool [Sparse],
-        /// By setting.
+        /// One cell per setting.
         pub cells: Vec<StoredCell>,
     }
 }
 
 record! {
-    /// A cell as files have it, in the unit of its metric. It has no field if there are no data.
+    /// The stored form of a cell, in the unit of its metric. All fields are missing if there is no data.
     #[derive(Clone, Copy, PartialEq, Debug, Default)]
     #[non_exhaustive]
     pub struct StoredCell {
         pub value: Option<f64> [Sparse],
-        /// Whether it is a time that had not ended with the runs.
+        /// Whether the value is a duration that had not ended when the runs did.
         pub never: bool [Sparse],
-        /// In place of a percentile that failed operations reach: their share.
+        /// The failure rate, which replaces a percentile that failed operations reach.
         pub failed: Option<f64> [Sparse, Rounded],
-        /// With `precise`, how far the 95 % interval reaches, as a share of the value; missing if it has no end.
+        /// With `precise`, the 95 % margin of error relative to the value; missing if it is infinite.
         pub reach: Option<f64> [Sparse, Rounded],
-        /// Whether the mechanism that it measures is off. This and the fields below exist since format 11.
+        /// Whether the measured mechanism is off. This and the fields below exist since format 11.
         pub off: bool [Sparse],
-        /// If seeds lie far from a pooled value: the lowest and the highest. The latter is missing if failures reach it.
+        /// The lowest and highest per-seed values, if far from a pooled value. The highest is missing if failures reach
+        /// it.
         pub lowest_seed: Option<f64> [Sparse],
         pub highest_seed: Option<f64> [Sparse],
-        /// The share of failed operations, if the value counts them with the time that they took.
+        /// The failure rate, if the value includes failed operations with the time that they took.
         pub includes_failed: Option<f64> [Sparse, Rounded],
         /// The runs that the value omits because they had no such event.
         pub runs_without: Option<usize> [Sparse],
-        /// With `never`: what the time is at least, if the runs tell. This and the next field exist since format 12.
+        /// With `never`, a lower bound on the duration, if known. This and the next field exist since format 12.
         pub at_least: Option<f64> [Sparse],
-        /// The runs in which the time had not ended, unless that is so in all.
+        /// The number of runs in which the duration had not ended, unless that applies to all.
         pub runs_unfinished: Option<usize> [Sparse],
-        /// Whether the runs had too few samples for it. This and the next field exist since format 13.
+        /// Whether the runs had too few samples. This and the next field exist since format 13.
         pub too_few: bool [Sparse],
-        /// Whether none of the events happened that it describes.
+        /// Whether none of the measured events occurred.
         pub no_event: bool [Sparse],
-        /// With `never`: how long the time had lasted when the runs ended. This and the next field exist since format 14.
+        /// With `never`, the time elapsed when the runs ended. This and the next field exist since format 14.
         pub lasted_ms: Option<f64> [Sparse],
-        /// Whether nothing was at work any more that could end it.
+        /// Whether no mechanism that could end the duration was still active.
         pub needs_repair: bool [Sparse],
     }
 }
@@ -111,11 +114,11 @@ record! {
 pub enum Average {
     Median,
     Mean,
-    /// The value on which the answer's verdict rests, where the runs have no such number.
+    /// The value behind the recommendation's verdict, for a metric that the runs do not have.
     Verdict,
     /// A pooled percentile with the relative width of its interval.
     Precise,
-    /// A harm, or a percentile of all runs together.
+    /// A harm or percentile pooled over all runs.
     Pooled,
 }
 
@@ -134,22 +137,22 @@ impl Average {
 }
 
 impl Column {
-    /// The query that the column shows; `None` for the share of a harm.
+    /// Returns the query that the column shows, or `None` for a harm rate.
     pub(crate) fn query(&self) -> Option<Query> {
         Query::as_written(&format!("{} {}", self.of, self.narrowed)).ok()
     }
 
-    /// Whether it holds the time until the replicas have caught up. Results before format 15 have only `recovery.time`.
+    /// Returns whether this is the time until replicas catch up. Results before format 15 have only `recovery.time`.
     pub(crate) fn is_recovery_time(&self) -> bool {
         matches!(Metric::from_path(&self.of), Some(Metric::SyncTime | Metric::RecoveryTime))
     }
 
-    /// Whether it is one of the columns that any fault adds.
+    /// Returns whether this is one of the columns added for any fault.
     pub(crate) fn is_about_recovery(&self) -> bool {
         self.is_recovery_time() || Metric::from_path(&self.of) == Some(Metric::SyncKeysBehind)
     }
 
-    /// The cell of a setting. Files have no intervals.
+    /// Returns the cell of a setting. Intervals are not stored.
     pub(crate) fn cell(&self, setting: usize) -> Cell {
         let stored = self.cells.get(setting).copied().unwrap_or_default();
         stored.cell(match self.average {
@@ -202,7 +205,7 @@ impl StoredCell {
             (self.no_event, Gap::NoEvent),
             (self.too_few, Gap::TooFewSamples),
         ];
-        let gap = gaps.into_iter().find(|(is_it, _)| *is_it).map_or(Gap::NoData, |(_, gap)| gap);
+        let gap = gaps.into_iter().find(|(applies, _)| *applies).map_or(Gap::NoData, |(_, gap)| gap);
         Cell {
             value: self.value.ok_or(gap),
             range: self.lowest_seed.map(|lowest| (lowest, self.highest_seed.unwrap_or(f64::INFINITY))),
@@ -225,7 +228,7 @@ impl StoredCell {
         }
     }
 
-    /// The value for comparing cells; infinite for a time that was never reached or a percentile that failed.
+    /// Returns the value for comparing cells, which is infinite for an unfinished duration or a failed percentile.
     fn size(&self) -> Option<f64> {
         self.value.or((self.never || self.failed.is_some()).then_some(f64::INFINITY))
     }
@@ -243,73 +246,73 @@ struct Columns<'a> {
 /// Chooses the table's columns, the most important first. `ranked` is the metric that orders the settings.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
-    let mut all = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
+    let mut builder = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
-    all.precise();
-    all.bounded()?;
-    all.numbers(ranked.cloned())?;
-    let essential = all.columns.len();
-    all.numbers(results.kept.queries().iter().cloned())?;
-    let fixed = all.columns.len();
-    all.harms();
+    builder.precise();
+    builder.bounded()?;
+    builder.numbers(ranked.cloned())?;
+    let essential = builder.columns.len();
+    builder.numbers(results.kept.queries().iter().cloned())?;
+    let fixed = builder.columns.len();
+    builder.harms();
     if !loaded.base.has_cases() {
-        all.columns.extend(apart::latencies(results)?);
+        builder.columns.extend(apart::latencies(results)?);
     }
-    all.columns.extend(apart::groups(results)?);
-    // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
+    builder.columns.extend(apart::groups(results)?);
+    // The pauses in a fitted scenario's script are normal operation, so use whole runs.
     if loaded.base.sweep.axes.iter().any(is_of_fits) {
         for stat in [Stat::P99, Stat::P50] {
-            all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+            builder.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
         }
     }
     if latencies.window != ALL && !loaded.base.has_cases() {
-        all.tails_during_faults(latencies.window)?;
+        builder.tails_during_faults(latencies.window)?;
     }
-    // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
-    let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
-    all.latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
-    all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
+    // Next to a bound on a window, the same metric over whole runs would mostly be a near-duplicate.
+    let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !builder.has(metric));
+    builder.latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
+    builder.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
     if loaded.settings.iter().flat_map(|setting| &setting.spec.clients).any(|group| group.levels.is_some()) {
         let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
-        all.of_rows(&Vec::from_iter(shares), ALL)?;
+        builder.of_rows(&Vec::from_iter(shares), ALL)?;
     }
-    // Cases differ in their length, and so in every count. The runs of a scenario for `nines` have only a ring.
+    // Cases differ in length, and so in every count. The runs of a `nines` scenario have only a ring.
     let is_for_nines = loaded.base.failures.is_some() && loaded.base.duration.is_none();
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines {
-        all.lead_with_what_varies(fixed)?;
+        builder.lead_with_what_varies(fixed)?;
     }
-    asked::note_settle(loaded, &mut all.columns, &results.folded)?;
+    asked::note_settle(loaded, &mut builder.columns, &results.folded)?;
     if !loaded.base.has_cases() {
-        all.columns.extend(apart::outage(results)?);
+        builder.columns.extend(apart::outage(results)?);
         if results.folded.metrics().contains(&Metric::RecoveryTime) {
-            all.of_rows(&[Metric::RecoveryTime], ALL)?;
+            builder.of_rows(&[Metric::RecoveryTime], ALL)?;
         }
     }
-    // Hide the default metric columns, but keep the shares of harms.
+    // Hide the default metric columns, but keep the harm rates.
     if loaded.shown.replaces_columns {
-        for column in &mut all.columns[essential..] {
+        for column in &mut builder.columns[essential..] {
             column.is_hidden = column.query().is_some();
         }
     }
-    let asked = asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?;
-    for column in asked::without_idle(asked, &loaded.shown.columns_by_name) {
-        column.join(&mut all.columns);
+    let requested = asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?;
+    for column in asked::without_idle(requested, &loaded.shown.columns_by_name) {
+        column.join(&mut builder.columns);
     }
-    for column in all.hidden {
-        if all.columns.iter().all(|known| (&known.of, &known.narrowed) != (&column.of, &column.narrowed)) {
-            all.columns.push(column);
+    for column in builder.hidden {
+        if builder.columns.iter().all(|existing| (&existing.of, &existing.narrowed) != (&column.of, &column.narrowed)) {
+            builder.columns.push(column);
         }
     }
-    Ok(all.columns)
+    Ok(builder.columns)
 }
 
-/// Of gets and of puts, the highest percentile for which all runs of each setting together have enough samples:
-/// first with failures, then of successes.
+/// Returns the highest get and put percentiles for which every setting has enough pooled samples: first including
+/// failures, then for successes only.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<Vec<Column>> {
     let window = results.advice.latencies.window;
     let is_known =
@@ -322,7 +325,7 @@ pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<V
     Ok(tails.columns)
 }
 
-/// Whether a number is a harm of whole runs, which has a column of its own.
+/// Returns whether a query is a whole-run harm, which has its own column.
 fn is_harm(Query { metric, narrow }: &Query) -> bool {
     use Metric::*;
     *narrow == Narrow::default()
@@ -333,11 +336,11 @@ fn of_successes(metric: &Metric) -> Metric {
     if let Metric::Latency(op, stat) = metric { Metric::LatencyOk(*op, *stat) } else { metric.clone() }
 }
 
-/// The greatest value over the least. `floor` is added to both, so that a count of 0 beside 1 is no great difference.
+/// Returns the ratio of the maximum to the minimum. `floor` is added to both, so that counts of 0 and 1 are close.
 fn spread(cells: &[StoredCell], floor: f64) -> f64 {
     let sizes = || cells.iter().filter_map(StoredCell::size);
     match sizes().reduce(f64::min).zip(sizes().reduce(f64::max)) {
-        Some((least, most)) if least < most => (most + floor) / (least + floor),
+        Some((min, max)) if min < max => (max + floor) / (min + floor),
         _ => 1.0,
     }
 }
@@ -347,7 +350,7 @@ impl Columns<'_> {
         self.shown.iter().any(|query| query.metric == *metric)
     }
 
-    /// Adds a column, unless it is there already or has no data. Returns it if it is new.
+    /// Adds and returns a column, unless it already exists or has no data.
     fn add(&mut self, query: &Query, average: Average, cells: Vec<StoredCell>) -> Option<&mut Column> {
         let query = without_all(query);
         if self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
@@ -382,19 +385,20 @@ impl Columns<'_> {
         let advice = &self.results.advice;
         let Some(answer) = &advice.answer else { return Ok(()) };
         let bounds = advice.requirements.iter().enumerate();
-        let bounds = bounds
-            .filter_map(|(at, requirement)| Some((without_all(requirement.query()?), (at, requirement.bound.limit?))));
-        // A count of a harm has the column of its share.
+        let bounds = bounds.filter_map(|(index, requirement)| {
+            Some((without_all(requirement.query()?), (index, requirement.bound.limit?)))
+        });
+        // A harm count is shown in the column for its rate.
         let (queries, bounds): (Vec<Query>, Vec<_>) =
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
-        for ((query, (at, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
+        for ((query, (index, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
             // No run measures nines, and a sampled run knows only its failures.
             let is_empty =
                 bound_column.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
             if is_empty {
                 bound_column.average = Average::Verdict;
                 for setting in &answer.settings {
-                    let BoundFit { value, failed, .. } = setting.bounds[at];
+                    let BoundFit { value, failed, .. } = setting.bounds[index];
                     let failed = if value.is_none() { failed } else { None };
                     bound_column.cells[setting.setting] = StoredCell { failed, ..StoredCell::from_value(value) };
                 }
@@ -416,8 +420,8 @@ impl Columns<'_> {
                 for harm in harms() {
                     cells[harm.setting] = StoredCell::from_value(Some(harm.fraction));
                 }
-                let of_metric = column(&in_window(&metric, ALL), Average::Pooled, cells);
-                self.columns.push(Column { of: kind.key().into(), narrowed: String::new(), ..of_metric });
+                let metric_column = column(&in_window(&metric, ALL), Average::Pooled, cells);
+                self.columns.push(Column { of: kind.key().into(), narrowed: String::new(), ..metric_column });
             }
         }
     }
@@ -435,17 +439,21 @@ impl Columns<'_> {
         Ok(())
     }
 
-    /// Adds percentiles of the successful operations, or with failures where the runs have no others.
+    /// Adds percentiles of successful operations, or percentiles including failures if the runs have only those.
     fn latencies(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
         let measured = self.results.folded.metrics();
         for metric in metrics.iter().filter(|metric| measured.contains(metric)) {
-            let plain = of_successes(metric);
-            let is_known =
-                self.results.advice.pooled.iter().any(|latencies| pooled_in(latencies, window, &plain).is_some());
+            let success_metric = of_successes(metric);
+            let is_known = self
+                .results
+                .advice
+                .pooled
+                .iter()
+                .any(|latencies| pooled_in(latencies, window, &success_metric).is_some());
             let query = without_all(&in_window(metric, window));
             if !self.shown.contains(&query) {
                 let count = self.columns.len();
-                self.of_rows(&[if is_known { plain } else { metric.clone() }], window)?;
+                self.of_rows(&[if is_known { success_metric } else { metric.clone() }], window)?;
                 // Failures have a column of their own.
                 if self.columns.get(count).is_some_and(|new| new.cells.iter().all(|cell| cell.value.is_none())) {
                     self.columns.pop();
@@ -459,14 +467,15 @@ impl Columns<'_> {
         Ok(())
     }
 
-    /// Adds the P99 of gets and puts during the faults, where these raise it. The other latencies are of the `usual` window.
-    fn tails_during_faults(&mut self, usual: &str) -> io::Result<()> {
+    /// Adds the P99 of gets and puts during faults, if the faults raise it. The other latencies use the `baseline`
+    /// window.
+    fn tails_during_faults(&mut self, baseline: &str) -> io::Result<()> {
         for op in [MetricOp::Get, MetricOp::Put] {
-            let of = |latencies: &[Latency], window, stat| {
+            let percentile = |latencies: &[Latency], window, stat| {
                 Some(pooled_in(latencies, window, &Metric::LatencyOk(op, stat))?.value)
             };
             let is_raised = self.results.advice.pooled.iter().any(|latencies| {
-                let both = of(latencies, DURING, Stat::P99).zip(of(latencies, usual, Stat::P99));
+                let both = percentile(latencies, DURING, Stat::P99).zip(percentile(latencies, baseline, Stat::P99));
                 both.is_some_and(|(during, before)| during >= DISTINCT_RATIO * before)
             });
             let query = in_window(&Metric::LatencyOk(op, Stat::P99), DURING);
@@ -477,7 +486,7 @@ impl Columns<'_> {
         Ok(())
     }
 
-    /// A column for each query. The runs are read only for what the advice has not pooled already.
+    /// Builds a column for each query, reading the runs only for values that the advice has not already pooled.
     fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
         let others: Vec<_> =
             queries.iter().filter(|query| self.pooled_percentile_column(query).is_none()).cloned().collect();
@@ -487,48 +496,48 @@ impl Columns<'_> {
 
     fn pooled_percentile_column(&self, query: &Query) -> Option<Column> {
         let wanted = Percentile::from_query(query)?;
-        let all = self
+        let latencies_by_setting = self
             .results
             .advice
             .pooled
             .iter()
             .map(|latencies| latencies.iter().find(|latency| latency.percentile == wanted));
-        let all = all.map(|latency| latency.map(|latency| latency.cell));
-        Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
+        let cells = latencies_by_setting.map(|latency| latency.map(|latency| latency.cell));
+        Some(Column::from_cells(query, &cells.collect::<Option<Vec<_>>>()?))
     }
 
-    /// Adds the metrics that the settings change, and puts all columns after the first `fixed` into the order in which they
-    /// tell the settings apart.
+    /// Adds the metrics that vary with the settings, and sorts all but the first `fixed` columns by how well they
+    /// distinguish the settings.
     fn lead_with_what_varies(&mut self, fixed: usize) -> io::Result<()> {
         for column in self.columns.iter_mut().filter(|column| !is_harm_column(column)) {
             column.leads = distinguishes(column);
         }
-        let mut of_axes = Vec::new();
+        let mut axis_metrics = Vec::new();
         for Varying { metric, is_of_an_axis, is_equal } in
             varying::metrics(self.loaded, &self.results.folded, self.columns.is_empty())?
         {
-            let telling = self.columns.iter().filter(|column| column.leads || distinguishes(column)).count();
-            if self.has(&metric) || !is_of_an_axis && telling >= TELLING_ENOUGH {
+            let distinguishing = self.columns.iter().filter(|column| column.leads || distinguishes(column)).count();
+            if self.has(&metric) || !is_of_an_axis && distinguishing >= TELLING_ENOUGH {
                 continue;
             }
-            let known = self.columns.len();
+            let first_new = self.columns.len();
             self.numbers([in_window(&metric, ALL)])?;
-            for column in &mut self.columns[known..] {
+            for column in &mut self.columns[first_new..] {
                 column.leads = !is_equal;
                 if is_of_an_axis {
-                    of_axes.push(column.of.clone());
+                    axis_metrics.push(column.of.clone());
                 }
             }
         }
 
-        let mut free = self.columns.split_off(fixed);
-        sort::by_key(&mut free, |column| match column {
+        let mut movable = self.columns.split_off(fixed);
+        sort::by_key(&mut movable, |column| match column {
             _ if is_harm_column(column) || column.apart.is_some() => 0,
-            _ if of_axes.contains(&column.of) => 1,
+            _ if axis_metrics.contains(&column.of) => 1,
             _ if column.leads => 2,
             _ => 3,
         });
-        self.columns.extend(free);
+        self.columns.extend(movable);
         Ok(())
     }
 }
@@ -558,7 +567,7 @@ pub(super) fn in_window(metric: &Metric, window: &str) -> Query {
     Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
 }
 
-/// Whether the values of a column tell the settings apart.
+/// Returns whether a column's values distinguish the settings.
 fn distinguishes(column: &Column) -> bool {
     spread(&column.cells, 0.0) >= DISTINCT_RATIO
 }
@@ -571,6 +580,6 @@ fn precise_cell(estimate: &LatencyEstimate) -> StoredCell {
     if estimate.failed.is_some() {
         return StoredCell { failed: estimate.failed, ..StoredCell::default() };
     }
-    let reach = Some(estimate.reach()).filter(|reach| reach.is_finite());
-    StoredCell { reach, ..StoredCell::from_value(Some(estimate.value)) }
+    let margin = Some(estimate.reach()).filter(|margin| margin.is_finite());
+    StoredCell { reach: margin, ..StoredCell::from_value(Some(estimate.value)) }
 }

@@ -1,4 +1,4 @@
-//! What ran, in words: the cluster, its load and its faults. Of a sweep it has only what all settings share.
+//! Describes the simulated cluster, load and faults in words. For a sweep, it covers only what all settings share.
 
 use super::drawn_faults::{drawn, is_random};
 use super::overrides;
@@ -13,20 +13,20 @@ use crate::scenario::spec::{Arrival, DistSpec, Network, Spec, Store};
 use crate::scenario::{Loaded, step_words};
 
 record! {
-    /// What ran, as phrases for people. Programs find the same facts in the scenario.
+    /// A human-readable description of what was simulated. Programs should read the scenario instead.
     #[derive(Clone, PartialEq, Eq, Debug, Default)]
     pub(crate) struct Setup {
         /// The store, the nodes, N, R and W, and the load.
         pub facts: Vec<String>,
-        /// A sentence for each fault and command of the script.
+        /// A sentence for each fault and command in the script.
         pub steps: Vec<String> [Sparse],
-        /// How many random faults of each kind were drawn.
+        /// How many random faults of each kind were generated.
         pub drawn: String [Sparse],
-        /// A name for the window `during`, such as `n2 down`, if it is that of a single fault.
+        /// A label for the `during` window, such as `n2 down`, if it covers a single fault.
         pub during: String [Sparse],
-        /// Whether `during` has several faults, and so the time between them too.
+        /// Whether `during` spans several faults, including the time between them.
         pub has_several_faults: bool [Sparse],
-        /// Whether the script has a fault that it does not end. Since format 14.
+        /// Whether the script has a fault that it never ends. Since format 14.
         pub has_endless_fault: bool [Sparse],
         /// The overrides that change the simulation, as `path=value`. Since format 15.
         pub overrides: Vec<String> [Sparse],
@@ -40,12 +40,12 @@ impl Setup {
         Store::ALL.iter().copied().find(|store| self.facts.first() == Some(&store.name()))
     }
 
-    /// `specs` are those of the settings that ran.
+    /// Describes the setup shared by `specs`, which belong to the settings that ran.
     pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
         let Some(first) = specs.first() else { return Setup::default() };
-        let mut all = specs.iter().map(|spec| phrases(spec));
-        let mut shared = all.next().unwrap_or_default();
-        for other in all {
+        let mut phrases_by_setting = specs.iter().map(|spec| phrases(spec));
+        let mut shared = phrases_by_setting.next().unwrap_or_default();
+        for other in phrases_by_setting {
             for (part, _) in shared.iter_mut().zip(other).filter(|(part, other)| **part != *other) {
                 part.clear();
             }
@@ -76,10 +76,10 @@ impl Setup {
     }
 
     /// Adds the overrides that were applied to the scenario `text`.
-    pub(in crate::results) fn with_overrides(self, text: &str, given: &[(String, String)]) -> Setup {
+    pub(in crate::results) fn with_overrides(self, text: &str, applied: &[(String, String)]) -> Setup {
         Setup {
-            overrides: overrides::labels(given),
-            is_about_outdated: overrides::is_about_outdated(text, given),
+            overrides: overrides::labels(applied),
+            is_about_outdated: overrides::is_about_outdated(text, applied),
             ..self
         }
     }
@@ -98,7 +98,7 @@ fn has_several_faults(spec: &Spec) -> bool {
     is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
 }
 
-/// The phrases of one setting; those that do not apply are empty.
+/// Returns the phrases that describe one setting. Those that do not apply are empty.
 fn phrases(spec: &Spec) -> [String; 10] {
     let names = NameTable::of(spec);
     let levels = ClientLevels::from_spec(spec);
@@ -127,7 +127,7 @@ fn phrases(spec: &Spec) -> [String; 10] {
     ]
 }
 
-/// What the latencies rest on that the scenario does not say.
+/// Describes the delays that latencies depend on but the scenario does not specify.
 fn delays(spec: &Spec) -> &'static str {
     let assumed = spec.assumed_delays();
     let storage = &spec.cluster.storage;
@@ -146,14 +146,14 @@ fn delays(spec: &Spec) -> &'static str {
     }
 }
 
-/// Whether a delay that the scenario gives for messages between nodes also applies to clients, only by default.
+/// Returns whether the scenario's node-to-node delay also applies to clients, merely by default.
 fn clients_inherit_delay(spec: &Spec) -> bool {
     let network = &spec.network;
     if spec.clients.is_empty() || network.client.is_some() {
         return false;
     }
     match &network.within_region {
-        // Such a delay has legs for clients of its own.
+        // A per-leg delay has separate legs for clients.
         DistSpec::ByLeg(_) => false,
         DistSpec::Constant(delay) => delay.0 > 0,
         delay => *delay != defaults::<Network>().within_region,
@@ -169,9 +169,9 @@ fn load(spec: &Spec) -> String {
     for group in &spec.clients {
         match (&group.arrival, group.operations.0) {
             (Arrival::Trace(_), _) => has_trace = true,
-            // Such a group may stop long before the run does, so its rate says little.
-            (_, Some(each)) => {
-                limited_operations = limited_operations.saturating_add(each.saturating_mul(group.count.into()));
+            // Such a group may stop long before the run does, so its rate would be misleading.
+            (_, Some(per_client)) => {
+                limited_operations = limited_operations.saturating_add(per_client.saturating_mul(group.count.into()));
             }
             (Arrival::Open(open), None) => {
                 rate += open.rate.per_second();
@@ -197,12 +197,12 @@ fn load(spec: &Spec) -> String {
     parts.join(" and ") + &fan_out(spec)
 }
 
-/// A rate counts a multi-get once, and the table counts each of its gets.
+/// Describes the keys per read, because a rate counts a multi-get once while the table counts each of its gets.
 fn fan_out(spec: &Spec) -> String {
     let widths = || spec.clients.iter().map(|group| group.fan_out.unwrap_or(1));
     match widths().max() {
         None | Some(1) => String::new(),
-        Some(most) if widths().all(|keys| keys == most) => format!(" ({} per read)", pluralize(most, "key")),
-        Some(most) => format!(" (up to {} per read)", pluralize(most, "key")),
+        Some(max) if widths().all(|keys| keys == max) => format!(" ({} per read)", pluralize(max, "key")),
+        Some(max) => format!(" (up to {} per read)", pluralize(max, "key")),
     }
 }

@@ -1,4 +1,4 @@
-//! The verdicts and the files of a single finished run.
+//! Evaluates a single finished run and builds its result files.
 
 use super::numbers::write::TidyTable;
 use crate::campaign::aggregate::Row;
@@ -32,7 +32,7 @@ pub(crate) struct SingleRun<'a> {
 }
 
 impl<'a> SingleRun<'a> {
-    /// Judges the run.
+    /// Evaluates the campaign's expectations against the run.
     pub fn new(
         campaign: &'a Campaign,
         notices: &'a [String],
@@ -44,15 +44,15 @@ impl<'a> SingleRun<'a> {
         SingleRun { campaign, notices, config, run, kept, judgements }
     }
 
-    /// `summary.json`.
+    /// Renders `summary.json`.
     pub fn summary(&self) -> String {
         pretty(&of_campaign(self.campaign, self.notices, self.config, self.run, &self.judgements).encode())
     }
 
-    /// All files but the history and the manifest, by name.
+    /// Builds all files except the history and the manifest, with their names.
     ///
     /// # Panics
-    /// If the run did not keep its numbers.
+    /// Panics if the run did not keep its measurements.
     pub fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
         let measured = self.run.measured.as_ref().expect("a single run keeps all numbers");
         let mut files = vec![
@@ -64,7 +64,7 @@ impl<'a> SingleRun<'a> {
             ("scenario.json", self.campaign.loaded.text.clone().into_bytes()),
         ];
         let mut row = Row::of_clients(self.config, measured);
-        // The summary only says that these times have not ended.
+        // The summary records only that these durations did not end, so store their lower bounds here.
         let times = measured.values_where(&Scope::default(), |metric| metric.unit() == Unit::Ms).into_iter();
         let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));
         row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: Narrow::default() }, value)));

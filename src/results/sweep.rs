@@ -1,4 +1,4 @@
-//! The files of a sweep, all made from what was aggregated.
+//! Builds a sweep's result files from its aggregated runs.
 
 use crate::campaign::verdicts::checklist::Excuse;
 use crate::campaign::verdicts::sampled::is_sample;
@@ -45,14 +45,14 @@ use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{AxisValue, points_of};
 use crate::scenario::{Loaded, Setting};
 
-/// Quantiles of `latency.csv`: finer than those of a run, as many runs have more samples.
+/// The quantiles in `latency.csv`. They are finer than for a single run, because pooled runs have more samples.
 const QUANTILES: [f64; 20] = [
     0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.998, 0.999, 0.9995, 0.9999, 1.0,
 ];
 
 type Content<'a> = Box<dyn Fn(&mut dyn Write) -> io::Result<()> + 'a>;
 
-/// A sweep that is over.
+/// A finished sweep.
 #[derive(Clone, Copy)]
 pub struct Sweep<'a> {
     /// The scenario and its seeds.
@@ -71,16 +71,18 @@ fn by_axis(values: &[AxisValue]) -> Named<String> {
     values.iter().map(|value| (value.axis.clone(), value.value.label())).collect()
 }
 
-/// A setting's values in a column, by seed.
+/// Returns one setting's values in a column, by seed.
 fn values_of(numbers: &Numbers, setting: u32) -> &[Option<f64>] {
     numbers.get(setting as usize).map_or(&[], Vec::as_slice)
 }
 
 impl Sweep<'_> {
-    /// Writes all files but the scenario and the manifest; `long.csv` and `slices.csv` only if they are asked for.
+    /// Writes all files except the scenario and the manifest. `long` adds `long.csv` and `slices.csv`; results without
+    /// a
+    /// journal always get the latter.
     ///
     /// # Errors
-    /// Which file cannot be written, and why: perhaps because the numbers of the runs cannot be read again.
+    /// Fails if a file cannot be written or the run data cannot be read back. The error names the path.
     pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
         let path = directory.path().to_path_buf();
         let keeps_journal = directory.provenance().keeps_journal();
@@ -94,7 +96,7 @@ impl Sweep<'_> {
     /// Builds the sweep's files in memory, which suits only sweeps with few runs.
     ///
     /// # Errors
-    /// The numbers of the runs cannot be read.
+    /// Fails if the run data cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
         self.in_memory(false, true).map_err(|error| error.to_string())
     }
@@ -109,32 +111,32 @@ impl Sweep<'_> {
         Ok(files)
     }
 
-    /// The tables that grow with the number of runs, each with the function that writes it.
+    /// Returns the name and writer function of each table that grows with the number of runs.
     fn contents(&self, long: bool, keeps_journal: bool) -> Vec<(&'static str, Content<'_>)> {
         let loaded = &self.campaign.loaded;
-        let Results { folded: aggregate, kept, judgements, .. } = self.results;
+        let Results { folded: aggregate, kept: summaries, judgements, .. } = self.results;
         let runs: Content =
-            Box::new(|out| tables::runs(loaded, aggregate, kept, judgements, out).map_err(io::Error::other));
-        let mut all = vec![("runs.csv", runs)];
+            Box::new(|out| tables::runs(loaded, aggregate, summaries, judgements, out).map_err(io::Error::other));
+        let mut writers = vec![("runs.csv", runs)];
         if long {
-            all.push(("long.csv", Box::new(|out| self.long(out))));
+            writers.push(("long.csv", Box::new(|out| self.long(out))));
         }
         // Results without a journal always get `slices.csv`, since no other file has these values.
         let tidy = [(TidyTable::Slices, long || !keeps_journal), (TidyTable::Series, !loaded.shown.series.is_empty())];
         for (table, _) in tidy.into_iter().filter(|(_, is_wanted)| *is_wanted) {
-            all.push((table.file(), Box::new(move |out| table.of_sweep(loaded, aggregate, out))));
+            writers.push((table.file(), Box::new(move |out| table.of_sweep(loaded, aggregate, out))));
         }
-        all
+        writers
     }
 
     /// Builds the files that summarize each setting, whose size does not grow with the number of seeds.
     fn summary_files(&self) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
-        let Results { folded: aggregate, kept, judgements, .. } = self.results;
-        let mut settings = tables::summary_rows(&self.campaign.loaded, aggregate, kept, judgements)?;
+        let Results { folded: aggregate, kept: summaries, judgements, .. } = self.results;
+        let mut settings = tables::summary_rows(&self.campaign.loaded, aggregate, summaries, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
-        let of_whole_runs: Vec<_> =
+        let whole_run_latencies: Vec<_> =
             self.results.advice.pooled.iter().map(|latencies| (&latencies[..], "all")).collect();
-        tables::append_pooled(&mut settings, &of_whole_runs);
+        tables::append_pooled(&mut settings, &whole_run_latencies);
         let summary = self.values()?;
         let mut files = vec![
             ("summary.csv", csv(settings)),
@@ -154,17 +156,17 @@ impl Sweep<'_> {
         Ok(files)
     }
 
-    /// `summary.json`.
+    /// Renders `summary.json`.
     ///
     /// # Panics
-    /// If the numbers of the runs cannot be read.
+    /// Panics if the run data cannot be read.
     pub fn summary(&self) -> String {
         pretty(&self.values().expect("the runs can be read").encode())
     }
 
     fn values(&self) -> io::Result<SummaryOfSweep> {
         let loaded = &self.campaign.loaded;
-        let Results { folded: aggregate, kept, judgements, frontier, advice, .. } = self.results;
+        let Results { folded: aggregate, kept: summaries, judgements, frontier, advice, .. } = self.results;
         let setting_notices = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
         let settings = self.settings()?;
         let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
@@ -202,7 +204,7 @@ impl Sweep<'_> {
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,
             skipped: skipped.collect(),
-            expect: judgements.iter().map(|judgement| expectation(judgement, self.campaign, kept)).collect(),
+            expect: judgements.iter().map(|judgement| expectation(judgement, self.campaign, summaries)).collect(),
             left_out: self
                 .results
                 .checklist
@@ -222,7 +224,7 @@ impl Sweep<'_> {
             chooses_its_seeds: advice.sampling == Sampling::Choice || advice.precision.is_some(),
             precision: advice.precision.clone(),
             columns: settings_table::columns(loaded, self.results, ranked)?,
-            violating_runs: violating_runs(kept),
+            violating_runs: violating_runs(summaries),
             figures: loaded.shown.figures.clone(),
             styles: loaded.shown.styles.clone(),
             has_show: loaded.shown.is_declared(),
@@ -234,7 +236,7 @@ impl Sweep<'_> {
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),
-            violated_steps: kept.all().iter().filter_map(|run| violated_step(run)).collect(),
+            violated_steps: summaries.all().iter().filter_map(|run| violated_step(run)).collect(),
         };
         setting_notices.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
@@ -247,12 +249,12 @@ impl Sweep<'_> {
 
     fn settings(&self) -> io::Result<Vec<SettingOfSweep>> {
         let loaded = &self.campaign.loaded;
-        let Results { folded: aggregate, kept, advice, .. } = self.results;
+        let Results { folded: aggregate, kept: summaries, advice, .. } = self.results;
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
         let mut settings: Vec<_> = settings
             .map(|((loaded_setting, replication), contender)| SettingOfSweep {
                 name: contender.name.clone(),
-                runs: kept.of_setting(loaded_setting.number).len(),
+                runs: summaries.of_setting(loaded_setting.number).len(),
                 script: script::of_setting(self.campaign, aggregate, loaded_setting.number as usize),
                 ..setting(loaded_setting, replication)
             })
@@ -288,34 +290,35 @@ impl Sweep<'_> {
         Ok(violated)
     }
 
-    /// `latency.csv`: the samples of all seeds together.
+    /// Builds `latency.csv`, pooling the samples of all seeds.
     fn latency(&self) -> Vec<u8> {
         let loaded = &self.campaign.loaded;
         let mut rows = vec![header(loaded, &["op", "outcome", "quantile", "latency_ms", "samples"])];
         for setting in &loaded.settings {
-            let latency = self.results.folded.distributions(setting.number).map(|all| &all.latency);
-            for ((kind, outcome), spread) in latency.into_iter().flatten() {
-                let shares = tables::quantiles(&QUANTILES, spread.count, spread.max, |q| spread.quantile(q));
-                let of = texts(&[OpClass::ALL[*kind].as_str(), tables::OUTCOMES[*outcome]]);
-                rows.extend(shares.map(|cells| [of_setting(setting), of.clone(), cells.to_vec()].concat()));
+            let latency = self.results.folded.distributions(setting.number).map(|pooled| &pooled.latency);
+            for ((kind, outcome), histogram) in latency.into_iter().flatten() {
+                let quantile_rows =
+                    tables::quantiles(&QUANTILES, histogram.count, histogram.max, |q| histogram.quantile(q));
+                let labels = texts(&[OpClass::ALL[*kind].as_str(), tables::OUTCOMES[*outcome]]);
+                rows.extend(quantile_rows.map(|cells| [of_setting(setting), labels.clone(), cells.to_vec()].concat()));
             }
         }
         csv(rows)
     }
 
-    /// `staleness.csv`: the reads of all seeds together.
+    /// Builds `staleness.csv`, pooling the reads of all seeds.
     fn staleness(&self) -> Vec<u8> {
         let loaded = &self.campaign.loaded;
         let mut rows = vec![header(loaded, &tables::STALENESS)];
         for setting in &loaded.settings {
-            let Some(all) = self.results.folded.distributions(setting.number) else { continue };
-            let of = tables::freshness_rows(&all.freshness);
-            rows.extend(of.into_iter().map(|cells| [of_setting(setting), cells].concat()));
+            let Some(pooled) = self.results.folded.distributions(setting.number) else { continue };
+            let freshness_rows = tables::freshness_rows(&pooled.freshness);
+            rows.extend(freshness_rows.into_iter().map(|cells| [of_setting(setting), cells].concat()));
         }
         csv(rows)
     }
 
-    /// `windows.csv`: one row per setting and window, in the order in which runs have the windows.
+    /// Builds `windows.csv`, with one row per setting and window, in the runs' window order.
     fn windows(&self) -> io::Result<Vec<u8>> {
         let aggregate = &self.results.folded;
         let columns = aggregate.window_metrics();
@@ -346,32 +349,35 @@ impl Sweep<'_> {
             )
             .map_err(io::Error::other)?;
         let pooled = &self.results.advice.pooled;
-        let of: Vec<_> = row_keys.iter().map(|(setting, window)| (&pooled[*setting as usize][..], *window)).collect();
-        tables::append_pooled(&mut rows, &of);
+        let sources: Vec<_> =
+            row_keys.iter().map(|(setting, window)| (&pooled[*setting as usize][..], *window)).collect();
+        tables::append_pooled(&mut rows, &sources);
         Ok(csv(rows))
     }
 
-    /// `long.csv`: one row per run, window and metric. The window `all` has all metrics, and other windows only the
-    /// main ones.
+    /// Writes `long.csv`, with one row per run, window and metric. The `all` window has every metric; other windows
+    /// have
+    /// only the main ones.
     fn long(&self, out: &mut dyn Write) -> io::Result<()> {
         let loaded = &self.campaign.loaded;
-        let mut lines = CsvWriter::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
+        let mut writer = CsvWriter::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
         self.results.folded.visit(|run, row| {
-            let all = std::iter::once(("all", &row.columns));
-            let windows = all.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
-            for (window, (metric, value)) in windows.flat_map(|(name, all)| all.iter().map(move |entry| (name, entry)))
+            let whole_run = std::iter::once(("all", &row.columns));
+            let windows = whole_run.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
+            for (window, (metric, value)) in
+                windows.flat_map(|(name, values)| values.iter().map(move |entry| (name, entry)))
             {
                 // A quantile of too few samples has no value.
                 let Some(number) = value.number() else { continue };
                 let cells = [&run.seed.to_string(), window, &metric.to_string(), metric.unit().name()];
                 let setting = of_setting(&loaded.settings[run.setting as usize]);
-                lines.write_row([setting, texts(&cells), vec![decimal(number)]].concat());
+                writer.write_row([setting, texts(&cells), vec![decimal(number)]].concat());
             }
         })?;
-        lines.finish()
+        writer.finish()
     }
 
-    /// `differences.csv`: one row per pair of neighbouring settings and headline metric.
+    /// Builds `differences.csv`, with one row per pair of neighbouring settings and headline metric.
     fn differences(&self) -> io::Result<Vec<u8>> {
         let axes = axes(&self.campaign.loaded);
         let pairs = neighbours(&self.campaign.loaded);
@@ -380,12 +386,12 @@ impl Sweep<'_> {
             &if pairs.is_empty() { Vec::new() } else { headline() },
             |metric, numbers| {
                 for ((setting, versus, axis), rows) in pairs.iter().zip(&mut rows) {
-                    let Some(found) = paired(values_of(&numbers, *setting), values_of(&numbers, *versus)) else {
+                    let Some(difference) = paired(values_of(&numbers, *setting), values_of(&numbers, *versus)) else {
                         continue;
                     };
                     let mut row = vec![setting.to_string(), versus.to_string(), axes[*axis].clone(), metric.column()];
-                    row.extend([found.median, found.low, found.high, found.level].map(decimal));
-                    row.push(found.seeds.to_string());
+                    row.extend([difference.median, difference.low, difference.high, difference.level].map(decimal));
+                    row.push(difference.seeds.to_string());
                     rows.push(row);
                 }
             },
@@ -395,7 +401,7 @@ impl Sweep<'_> {
     }
 }
 
-/// The names by which notices refer to the settings. If only the case varies, the case's name is enough.
+/// Returns the names by which notices refer to settings. If only the case varies, the case name is enough.
 fn short_names(contenders: &[Contender]) -> Vec<String> {
     contenders.iter().map(short_name).collect()
 }
@@ -411,7 +417,7 @@ pub(super) fn has_step_expectations(loaded: &Loaded) -> bool {
     loaded.settings.iter().flat_map(|setting| &setting.spec.script).any(|step| step.expect.is_some())
 }
 
-/// Adds to the answer the caveat of a guarantee that meets a bound.
+/// If a guarantee satisfies a bound, appends that guarantee's caveat to the recommendation.
 fn add_caveat(SummaryOfSweep { answer, settings, .. }: &mut SummaryOfSweep) {
     let Some(answer) = answer else { return };
     let metrics = answer.bounds.iter().filter_map(|bound| Metric::from_path(bound.metric.as_ref()?));
@@ -441,7 +447,7 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io
 }
 
 fn do_quorums_vary(settings: &[SettingOfSweep]) -> bool {
-    settings.windows(2).any(|two| (two[0].r, two[0].w, &two[0].levels) != (two[1].r, two[1].w, &two[1].levels))
+    settings.windows(2).any(|pair| (pair[0].r, pair[0].w, &pair[0].levels) != (pair[1].r, pair[1].w, &pair[1].levels))
 }
 
 fn metrics_of_other_harms() -> Vec<Metric> {
@@ -453,7 +459,7 @@ fn metrics_of_other_harms() -> Vec<Metric> {
     metrics
 }
 
-/// The totals of failures, losses and rarer harms over all runs of all settings.
+/// Sums failures, losses and rarer harms over all runs of all settings.
 fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
@@ -462,9 +468,9 @@ fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let mut totals: Vec<(String, Value)> = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
         let Some(sum) = numbers.into_iter().flatten().flatten().reduce(|sum, count| sum + count) else { return };
-        // Without this zero, all returns would count as lasting, as in earlier formats.
-        let has_returns = totals.iter().any(|(name, _)| *name == Metric::ResurrectedItems.column());
-        if sum > 0.0 || *metric == Metric::ResurrectedLasting && has_returns {
+        // Store this zero, or all resurrected items would count as lasting, as in earlier formats.
+        let has_resurrections = totals.iter().any(|(name, _)| *name == Metric::ResurrectedItems.column());
+        if sum > 0.0 || *metric == Metric::ResurrectedLasting && has_resurrections {
             totals.push((metric.column(), Value::of(Some(sum), Unit::Count)));
         }
     };
@@ -485,16 +491,16 @@ fn axis(axis: &Axis) -> AxisOfSweep {
     }
 }
 
-fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
+fn setting(setting: &Setting, replication: &Replication) -> SettingOfSweep {
     let levels = ClientLevels::from_spec(&setting.spec);
     SettingOfSweep {
         setting: setting.number as usize,
         values: by_axis(&setting.values),
-        n: of.n,
-        r: of.r,
-        w: of.w,
-        quorum: of.quorum,
-        nodes: of.nodes,
+        n: replication.n,
+        r: replication.r,
+        w: replication.w,
+        quorum: replication.quorum,
+        nodes: replication.nodes,
         levels: stored_levels(&levels),
         guarantees: guarantees(&setting.spec),
         name: String::new(),
@@ -513,16 +519,19 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
     }
 }
 
-/// The labels of R and W; `None` if both are plain counts.
-pub(super) fn stored_levels(used: &ClientLevels) -> Option<Levels> {
-    let [_, r, w] = used.labels();
-    [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: used.overlap() })
+/// Returns the labels of R and W, or `None` if both are plain counts.
+pub(super) fn stored_levels(levels: &ClientLevels) -> Option<Levels> {
+    let [_, r, w] = levels.labels();
+    [&r, &w].iter().any(|label| label.parse::<u8>().is_err()).then(|| Levels { r, w, overlap: levels.overlap() })
 }
 
 fn violating_runs(runs: &crate::campaign::RunSummaries) -> Vec<super::summary::ViolatingRun> {
-    let all =
+    let violating =
         runs.all().iter().filter(|run| run.broken_step.is_some() || runs.violating.contains(&(run.setting, run.seed)));
-    all.take(10).map(|run| super::summary::ViolatingRun { setting: run.setting as usize, seed: run.seed }).collect()
+    violating
+        .take(10)
+        .map(|run| super::summary::ViolatingRun { setting: run.setting as usize, seed: run.seed })
+        .collect()
 }
 
 fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaign::RunSummaries) -> ExpectationOfSweep {
@@ -541,14 +550,14 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         subject,
         words: ExpectationWords::from_judgement(judgement, campaign),
         seeds_range: SeedValue::range(judgement, campaign, runs),
-        seed: judgement.broken_by.and_then(|at| Some(runs.of_setting(judgement.setting).get(at as usize)?.seed)),
+        seed: judgement.broken_by.and_then(|index| Some(runs.of_setting(judgement.setting).get(index as usize)?.seed)),
     }
 }
 
-/// The report of a sweep that was interrupted: which runs are done, and the medians of the settings so far.
+/// Renders the report of an interrupted sweep: which runs are done, and each setting's medians so far.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Result<String, String> {
     let Campaign { loaded, seeds, .. } = campaign;
     let is_done = |seed: &u64| loaded.settings.iter().all(|setting| aggregate.has(setting.number, *seed));

@@ -1,4 +1,4 @@
-//! The CSV files of a run and of a sweep: columns, order and formats.
+//! Defines the columns, row order and number formats of the CSV files of runs and sweeps.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -35,14 +35,14 @@ pub(crate) use crate::scenario::show::custom::POOLED;
 /// The names of the outcomes for which latencies are stored separately.
 pub(super) const OUTCOMES: [&str; 2] = ["ok", "failed"];
 
-/// The times after an acknowledgement that columns and files hold: 0, 1, 2, 5 … 10 000 ms.
+/// The times after an acknowledgement at which freshness is reported: 0, 1, 2, 5 … 10 000 ms.
 const AFTER_MS: [u64; 14] = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000];
 
 /// The times within each decade at which freshness is reported for write-read pairs, which can be evaluated at any
 /// time.
 const OF_DECADE: [u64; 8] = [10, 12, 15, 20, 30, 40, 50, 70];
 
-/// The times after an acknowledgement of `staleness.csv`.
+/// Returns the times after an acknowledgement that `staleness.csv` reports.
 fn times(freshness: &Freshness) -> Vec<Span> {
     if freshness.pairs() == 0 {
         return AFTER_MS.map(Span::from_ms).to_vec();
@@ -53,15 +53,15 @@ fn times(freshness: &Freshness) -> Vec<Span> {
     std::iter::once(Span::ZERO).chain(steps).chain([Span::from_ms(10_000)]).collect()
 }
 
-/// Rows of a CSV file as text.
+/// Encodes rows as CSV. The first row is the header.
 pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rows = rows.into_iter();
-    let mut lines = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
+    let mut writer = CsvWriter::new(&mut text, rows.next().unwrap_or_default());
     for row in rows {
-        lines.write_row(row);
+        writer.write_row(row);
     }
-    lines.finish().expect("rows of one length are written to memory");
+    writer.finish().expect("rows of one length are written to memory");
     text
 }
 
@@ -69,12 +69,12 @@ pub(crate) fn texts(fields: &[&str]) -> Vec<String> {
     fields.iter().map(|field| field.to_string()).collect()
 }
 
-fn share([part, whole]: [u64; 2]) -> String {
-    if whole == 0 { String::new() } else { decimal(part as f64 / whole as f64) }
+fn share([part, total]: [u64; 2]) -> String {
+    if total == 0 { String::new() } else { decimal(part as f64 / total as f64) }
 }
 
-/// `timeline.csv`: one row per bucket. `divergent_keys` is the number of keys whose live replicas differed when the
-/// bucket ended; it is empty if replicas were not compared.
+/// Builds `timeline.csv`, with one row per bucket. `divergent_keys` counts the keys whose live replicas differed at the
+/// end of the bucket; it is empty if replicas were not compared.
 pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let mut header =
         texts(&["at_ms", "ops.rate_per_s", "get.success", "put.success", "get.latency.p99_ms", "put.latency.p99_ms"]);
@@ -86,7 +86,7 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let is_full = measured.has_full_load();
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
     for (bucket, row) in measured.timeline().iter().enumerate() {
-        // No operation can begin in the rest of a bucket in which the load ends.
+        // No operation starts after the load ends, so exclude the rest of that bucket.
         let until = measured.end().load_ended_at.filter(|end| row.at < *end && *end < row.to).unwrap_or(row.to);
         let seconds = until.since(row.at).as_secs();
         let rate = if seconds > 0.0 { decimal((row.started * sample) as f64 / seconds) } else { String::new() };
@@ -107,48 +107,50 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     csv(rows)
 }
 
-/// Latencies in the window `all`, from the intended start, of each kind of operation and outcome that there was.
+/// Returns the latencies in the `all` window for each operation class and outcome that occurred, measured from the
+/// intended start.
 fn latencies(measured: &Measured) -> impl Iterator<Item = ([&'static str; 2], Cow<'_, DurationStats>)> {
     let tally = measured.tally(0, None);
     // Kinds have the same order in the vocabulary and in the tally.
     let kinds = OpClass::ALL.iter().enumerate();
-    let all = kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.as_str(), outcome)));
-    let spreads =
-        all.map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
-    spreads.filter(|(_, spread)| spread.count() > 0 && measured.has_full_load())
+    let combinations =
+        kinds.flat_map(|(kind, op)| (0..OUTCOMES.len()).map(move |outcome| (kind, op.as_str(), outcome)));
+    let distributions = combinations
+        .map(move |(kind, op, outcome)| ([op, OUTCOMES[outcome]], tally.latency(kind, Some(outcome), false)));
+    distributions.filter(|(_, stats)| stats.count() > 0 && measured.has_full_load())
 }
 
-/// `latency.csv`: latency quantiles by operation and outcome. A quantile without enough samples has an empty cell.
+/// Builds `latency.csv`, with quantiles by operation and outcome. A quantile with too few samples has an empty cell.
 pub fn latency(measured: &Measured) -> Vec<u8> {
     let mut rows = vec![texts(&["op", "outcome", "quantile", "latency_ms", "samples"])];
-    for (of, spread) in latencies(measured) {
-        let quantiles = quantiles(&QUANTILES, spread.count(), spread.max(), |q| spread.quantile(q));
-        rows.extend(quantiles.map(|cells| [texts(&of), cells.to_vec()].concat()));
+    for (labels, stats) in latencies(measured) {
+        let quantiles = quantiles(&QUANTILES, stats.count(), stats.max(), |q| stats.quantile(q));
+        rows.extend(quantiles.map(|cells| [texts(&labels), cells.to_vec()].concat()));
     }
     csv(rows)
 }
 
-/// One row per quantile, with the quantile, the latency in milliseconds and the number of samples. The latency is empty
-/// with fewer than 10/(1−q) samples.
+/// Returns a row per quantile, with the quantile, the latency in milliseconds and the sample count. The latency is
+/// empty with fewer than 10/(1−q) samples.
 pub(super) fn quantiles(
-    shares: &[f64],
+    levels: &[f64],
     count: u64,
     max: u64,
-    at: impl Fn(f64) -> u64,
+    value_at: impl Fn(f64) -> u64,
 ) -> impl Iterator<Item = [String; 3]> {
-    shares.iter().map(move |&q| {
-        let enough = q == 1.0 || count as f64 * (1.0 - q) >= 10.0 - 1e-6;
-        let ns = if q == 1.0 { max } else { at(q) };
-        [decimal(q), if enough { decimal(ns as f64 / 1e6) } else { String::new() }, count.to_string()]
+    levels.iter().map(move |&q| {
+        let has_enough_samples = q == 1.0 || count as f64 * (1.0 - q) >= 10.0 - 1e-6;
+        let ns = if q == 1.0 { max } else { value_at(q) };
+        [decimal(q), if has_enough_samples { decimal(ns as f64 / 1e6) } else { String::new() }, count.to_string()]
     })
 }
 
-/// `latency.hlog`: the full latency distributions, as an HDR interval log in nanoseconds.
+/// Builds `latency.hlog`: the full latency distributions as an HDR interval log in nanoseconds.
 pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     let from = core::time::Duration::from_nanos(config.warmup.0);
     let to = core::time::Duration::from_nanos(measured.end().load_ended_at.unwrap_or(measured.end().ended_at).0);
-    let all = Vec::from_iter(latencies(measured));
-    let tagged: Vec<_> = all.iter().map(|(of, spread)| (of.join("."), spread.histogram())).collect();
+    let distributions = Vec::from_iter(latencies(measured));
+    let tagged: Vec<_> = distributions.iter().map(|(labels, stats)| (labels.join("."), stats.histogram())).collect();
     dynamo_sim_data::hlog::write(
         "latency in nanoseconds, from the intended start",
         from,
@@ -160,16 +162,16 @@ pub fn hlog(config: &RunConfig, measured: &Measured) -> Vec<u8> {
 /// The columns of `staleness.csv`.
 pub(super) const STALENESS: [&str; 7] = ["after_ms", "fresh", "low", "high", "level", "independent", "reads"];
 
-/// `staleness.csv` of a run.
+/// Builds `staleness.csv` for a run.
 pub fn staleness(measured: &Measured) -> Vec<u8> {
     let mut rows = vec![texts(&STALENESS)];
     rows.extend(freshness_rows(&measured.tally(0, None).freshness));
     csv(rows)
 }
 
-/// The rows of `staleness.csv`: the share of fresh reads by time since the write, with its interval, the confidence
-/// level, and the unit assumed independent (`pairs`, `writes` or `seeds`). Times with fewer than ten reads are left
-/// out. A sweep with one seed has no interval.
+/// Returns the rows of `staleness.csv`: the fraction of fresh reads by time since the write, with its interval, the
+/// confidence level, and the unit assumed independent (`pairs`, `writes` or `seeds`). Times with fewer than ten reads
+/// are omitted. A sweep with one seed has no interval.
 pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for after in times(freshness) {
@@ -181,21 +183,21 @@ pub(super) fn freshness_rows(freshness: &Freshness) -> Vec<Vec<String>> {
         let band = band.map_or_else(Default::default, |(low, high, independent)| {
             [decimal(low), decimal(high), decimal(LEVEL), independent.word().into()]
         });
-        let of_reads = [decimal(after.as_ms()), decimal(fresh as f64 / reads as f64)];
-        rows.push([&of_reads[..], &band, &[reads.to_string()]].concat());
+        let point = [decimal(after.as_ms()), decimal(fresh as f64 / reads as f64)];
+        rows.push([&point[..], &band, &[reads.to_string()]].concat());
     }
     rows
 }
 
-/// `runs.csv`: one row per run. A time that was never reached, such as `convergence.time`, is `inf` here and in
-/// `summary.csv`, and `null` in JSON, which has no infinity.
+/// Writes `runs.csv`, with one row per run. A time that was never reached, such as `convergence.time`, is `inf` here
+/// and in `summary.csv`, and `null` in JSON, which has no infinity.
 ///
 /// # Errors
-/// The numbers cannot be read or written.
+/// Fails if the run data cannot be read or the output cannot be written.
 pub fn runs(
     loaded: &Loaded,
     aggregate: &Aggregate,
-    kept: &RunSummaries,
+    summaries: &RunSummaries,
     judgements: &[Judgement],
     out: &mut dyn Write,
 ) -> Result<(), String> {
@@ -204,7 +206,7 @@ pub fn runs(
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(aggregate.unknown_columns().map(String::from));
-    let mut lines = CsvWriter::new(out, header);
+    let mut writer = CsvWriter::new(out, header);
 
     let mut read_error = None;
     let visited = aggregate.visit(|run, row| {
@@ -213,10 +215,10 @@ pub fn runs(
         cells.extend([
             run.seed.to_string(),
             digest,
-            kept.verdict(run, &judgements[run.setting as usize]).key().to_string(),
+            summaries.verdict(run, &judgements[run.setting as usize]).key().to_string(),
         ]);
         match aggregate.unknown_numbers(run) {
-            Ok(unknown) => lines.write_numbers(cells, &columns, &metric_values(&row.columns, &columns), &unknown),
+            Ok(unknown) => writer.write_numbers(cells, &columns, &metric_values(&row.columns, &columns), &unknown),
             Err(error) => read_error = Some(error.to_string()),
         }
     });
@@ -225,28 +227,28 @@ pub fn runs(
     if let Some(error) = read_error {
         return Err(error);
     }
-    lines.finish().map_err(|error| error.to_string())
+    writer.finish().map_err(|error| error.to_string())
 }
 
-/// `summary.csv`: one row per setting, with each metric's median over the seeds, and the median's interval and
+/// Builds `summary.csv`, with one row per setting: each metric's median over the seeds, with its interval and
 /// confidence level.
 ///
 /// # Errors
-/// Numbers cannot be read.
+/// Fails if the run data cannot be read.
 pub fn summary(
     loaded: &Loaded,
     aggregate: &Aggregate,
-    kept: &RunSummaries,
+    summaries: &RunSummaries,
     judgements: &[Judgement],
 ) -> Result<Vec<u8>, String> {
-    summary_rows(loaded, aggregate, kept, judgements).map(csv).map_err(|error| error.to_string())
+    summary_rows(loaded, aggregate, summaries, judgements).map(csv).map_err(|error| error.to_string())
 }
 
-/// The rows of `summary.csv` as cells, the header first.
+/// Returns the rows of `summary.csv`, header first.
 pub(super) fn summary_rows(
     loaded: &Loaded,
     aggregate: &Aggregate,
-    kept: &RunSummaries,
+    summaries: &RunSummaries,
     judgements: &[Judgement],
 ) -> io::Result<Vec<Vec<String>>> {
     let columns = aggregate.metrics();
@@ -255,11 +257,11 @@ pub(super) fn summary_rows(
     header.extend(columns.iter().flat_map(median_columns));
     let mut rows = vec![header];
     for setting in &loaded.settings {
-        let runs = kept.of_setting(setting.number);
-        let verdicts = runs.iter().map(|run| kept.verdict(run, &judgements[run.setting as usize]));
-        let broken = verdicts.filter(|verdict| *verdict == Status::Violated).count();
+        let runs = summaries.of_setting(setting.number);
+        let verdicts = runs.iter().map(|run| summaries.verdict(run, &judgements[run.setting as usize]));
+        let violated = verdicts.filter(|verdict| *verdict == Status::Violated).count();
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
-        rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
+        rows.push([of_setting(setting), vec![seeds.to_string(), violated.to_string()]].concat());
     }
     aggregate.of_metrics(&columns, |_, numbers| {
         for (index, row) in rows[1..].iter_mut().enumerate() {
@@ -269,7 +271,7 @@ pub(super) fn summary_rows(
     Ok(rows)
 }
 
-/// Appends the harms to these rows.
+/// Appends the harm columns to the rows of `summary.csv`.
 pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
     const COLUMNS: [&str; 6] = ["total", "operations", "runs_with", "fraction", "low", "high"];
     let Some((header, rows)) = rows.split_first_mut() else { return };
@@ -287,21 +289,22 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
     }
 }
 
-/// Appends columns for the pooled percentiles that any row has. `of` gives the latencies and the window for each row
+/// Appends columns for the pooled percentiles that any row has. `sources` gives the latencies and window for each row
 /// after the header.
-pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)]) {
+pub(super) fn append_pooled(rows: &mut [Vec<String>], sources: &[(&[Latency], &str)]) {
     let Some((header, rows)) = rows.split_first_mut() else { return };
     let with_failures = OPS.map(|op| (Some(op), STATS.map(|stat| op.latency_metric(stat))));
     let singles = OPS.into_iter().filter_map(|op| op.single_op());
-    let of_successes = singles.map(|op| (None, STATS.map(|stat| Metric::LatencyOk(op, stat))));
-    for (failing, metrics) in with_failures.into_iter().chain(of_successes) {
+    let successes_only = singles.map(|op| (None, STATS.map(|stat| Metric::LatencyOk(op, stat))));
+    for (failing, metrics) in with_failures.into_iter().chain(successes_only) {
         let mut failed = vec![String::new(); rows.len()];
         for metric in metrics.into_iter().rev() {
-            let found: Vec<_> = of.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
+            let found: Vec<_> =
+                sources.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
             if found.iter().all(Option::is_none) {
                 continue;
             }
-            header.extend(["", ".low", ".high"].map(|end| format!("{POOLED}{}{end}", metric.column())));
+            header.extend(["", ".low", ".high"].map(|suffix| format!("{POOLED}{}{suffix}", metric.column())));
             for ((row, latency), failed) in rows.iter_mut().zip(found).zip(&mut failed) {
                 let (low, high) = latency.and_then(|latency| latency.interval).unzip();
                 row.extend(
@@ -311,17 +314,17 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)])
             }
         }
         if let Some(op) = failing
-            && failed.iter().any(|share| !share.is_empty())
+            && failed.iter().any(|fraction| !fraction.is_empty())
         {
             header.push(format!("{POOLED}{}.failed.fraction", op.as_str()));
-            for (row, share) in rows.iter_mut().zip(failed) {
-                row.push(share);
+            for (row, fraction) in rows.iter_mut().zip(failed) {
+                row.push(fraction);
             }
         }
     }
 }
 
-/// The cell of an estimate, with significant digits.
+/// Formats an estimate, rounded to significant digits.
 fn estimate(value: f64) -> String {
     match rounded(value) {
         whole if whole.fract() == 0.0 => format!("{whole}.0"),
@@ -331,36 +334,36 @@ fn estimate(value: f64) -> String {
 
 /// Groups the judgements by setting, since scanning all of them for each run would be quadratic in the settings.
 fn by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
-    let mut all = vec![Vec::new(); loaded.settings.len()];
+    let mut groups = vec![Vec::new(); loaded.settings.len()];
     for judgement in judgements {
-        all[judgement.setting as usize].push(judgement.clone());
+        groups[judgement.setting as usize].push(judgement.clone());
     }
-    all
+    groups
 }
 
-/// Names of the axes, in order.
+/// Returns the axis names in order.
 pub fn axes(loaded: &Loaded) -> Vec<String> {
     loaded.base.sweep.axes.iter().map(|axis| axis.name.to_string()).collect()
 }
 
-/// The cells that identify a row's setting: its number, and its value or label on each axis.
+/// Returns the cells that identify a setting: its number, and its value or label on each axis.
 pub fn of_setting(setting: &Setting) -> Vec<String> {
     let labels = setting.values.iter().map(|value| value.value.label());
     std::iter::once(setting.number.to_string()).chain(labels).collect()
 }
 
-/// A header row: `setting`, the axes, and then `others`.
+/// Returns a header row: `setting`, the axes, and then `others`.
 pub(super) fn header(loaded: &Loaded, others: &[&str]) -> Vec<String> {
     assert!(others.iter().all(|name| is_column(name)), "an axis may have the name of one of {others:?}");
     [texts(&["setting"]), axes(loaded), texts(others)].concat()
 }
 
-/// The names of the four columns for a metric's median over seeds.
+/// Returns the names of the four columns for a metric's median over seeds.
 pub(super) fn median_columns(metric: &Metric) -> [String; 4] {
     ["", ".low", ".high", ".level"].map(|part| format!("{}{part}", metric.column()))
 }
 
-/// The cells for `median_columns`: the median, its interval and the confidence level. Empty without values.
+/// Returns the cells for `median_columns`: the median, its interval and the confidence level. Empty without values.
 pub(super) fn median_cells(numbers: &[Option<f64>]) -> [String; 4] {
     let cells = |median_interval: MedianInterval| {
         [median_interval.median, median_interval.low, median_interval.high, median_interval.level].map(decimal)

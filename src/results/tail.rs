@@ -1,4 +1,4 @@
-//! The latency breakdown as `tail.csv`.
+//! Writes the latency breakdown as `tail.csv`.
 
 use dynamo_sim_data::tidy_csv::TidyCsvWriter;
 

@@ -16,10 +16,10 @@ use super::untrusted::{is_file_name, read_description};
 /// The name of the list file. Its first line identifies the runs, and each further line names a file.
 pub(super) const NAME: &str = "unfinished.partial";
 
-/// What a stopped command has left.
+/// The files left behind by an interrupted command.
 #[derive(Default)]
 pub(super) struct Leftovers {
-    /// Whether that command had the same runs, and so had been allowed into the directory.
+    /// Whether that command had the same provenance, and so was already allowed to write to the directory.
     pub is_same_command: bool,
     pub names: Vec<String>,
 }
@@ -37,10 +37,10 @@ pub(super) fn leftovers(directory: &Path, runs: &Provenance) -> Leftovers {
     }
 }
 
-/// Why a directory has no manifest, if a command has not finished there.
+/// Returns the error for a directory that lacks its manifest because a command has not finished there.
 pub(super) fn stopped_in(directory: &Path) -> Option<Cause> {
-    let signs = [(journal::NAME, Cause::UnfinishedSweep), (NAME, Cause::Unfinished)];
-    signs.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause)
+    let markers = [(journal::NAME, Cause::UnfinishedSweep), (NAME, Cause::Unfinished)];
+    markers.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause)
 }
 
 /// The open list of unfinished files.
@@ -48,7 +48,7 @@ pub(super) fn stopped_in(directory: &Path) -> Option<Cause> {
 pub(super) struct UnfinishedList(File);
 
 impl UnfinishedList {
-    /// Begins with the files that are about to be removed.
+    /// Creates the list, starting with the `earlier` files that are about to be removed.
     pub fn begin(directory: &Path, runs: &Provenance, earlier: &[String]) -> Result<UnfinishedList, OutputError> {
         let path = directory.join(NAME);
         files::replace(&path, format!("{}\n{}\n", identity(runs), earlier.join("\n")).as_bytes())?;

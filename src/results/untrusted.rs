@@ -11,23 +11,23 @@ use std::path::{Component, Path};
 /// The suffix of incomplete files, for which no manifest has a hash.
 pub(crate) const PARTIAL: &str = ".partial";
 
-/// Whether a stored name, joined to a directory, is an entry of that directory.
+/// Returns whether `name`, joined to a directory, is a direct entry of that directory.
 pub(crate) fn is_file_name(name: &str) -> bool {
     let mut parts = Path::new(name).components();
     !name.contains(['/', '\\', '\0']) && matches!((parts.next(), parts.next()), (Some(Component::Normal(_)), None))
 }
 
-/// The stored name of an experiment, which becomes part of file names, without any directories before it.
+/// Strips any directories from a stored experiment name, because it becomes part of file names.
 pub(crate) fn experiment_name(stored: &str) -> &str {
     stored.rsplit(['/', '\\']).next().filter(|last| is_file_name(last)).unwrap_or("scenario")
 }
 
-/// Whether a file lies below a directory once all links are followed.
+/// Returns whether `file` is inside `directory` after resolving symlinks.
 pub(crate) fn is_inside(file: &Path, directory: &Path) -> bool {
     matches!((file.canonicalize(), directory.canonicalize()), (Ok(file), Ok(directory)) if file.starts_with(&directory))
 }
 
-/// Refuses what is no regular file: a pipe would block forever, and a device might never end.
+/// Rejects anything but a regular file: a pipe would block forever, and a device might never end.
 pub(super) fn check(path: &Path) -> io::Result<()> {
     if path.to_string_lossy().ends_with(PARTIAL) && path.is_symlink() {
         return Err(io::Error::other("is a link; put the file itself here"));
@@ -40,14 +40,14 @@ pub(super) fn open(path: &Path) -> io::Result<File> {
     check(path).and_then(|()| File::open(path))
 }
 
-/// Opens a finished file. Reading ends at its stated length, since some files below `/proc` state none and never end.
+/// Opens a finished file. Reading stops at the reported length, since some `/proc` files report 0 and never end.
 pub(super) fn reader(path: &Path) -> io::Result<Take<File>> {
     let file = open(path)?;
     let length = file.metadata()?.len();
     Ok(file.take(length))
 }
 
-/// The content of a finished file of at most `limit` bytes.
+/// Reads a finished file of at most `limit` bytes.
 pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     let mut file = reader(path)?;
     let mut bytes = Vec::new();
@@ -57,7 +57,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     file.read_to_end(&mut bytes).map(|_| bytes)
 }
 
-/// The content of a file that describes a directory, such as its manifest.
+/// Reads a file that describes a directory, such as its manifest.
 pub(crate) fn read_description(path: &Path) -> io::Result<Vec<u8>> {
     // The manifest of a million runs has about 60 MB.
     read(path, 256 << 20)

@@ -1,4 +1,4 @@
-//! Computes, when results are opened, the parts that earlier formats lack.
+//! Computes the data that older formats lack when their results are opened.
 //!
 //! Formats 1 to 4 have no guarantees, so these are derived from the scenario. The frontier of formats 1 to 3 ignores
 //! rare harms and durability, so the advice is recomputed from `runs.csv`. Those formats store windows only as medians,
@@ -47,7 +47,7 @@ use crate::results::legacy_text::{
 
 use crate::scenario::{Draft, Loaded};
 
-/// What the stored scenario says about its settings.
+/// The inputs for recomputing advice, derived from the stored scenario.
 #[derive(Default)]
 struct Setup {
     contenders: Vec<Contender>,
@@ -55,12 +55,12 @@ struct Setup {
     checks: Arc<Checks>,
 }
 
-/// Parses the stored scenario and passes it to `then`. The `Loaded` is `None` if the scenario needs data files, which
+/// Parses the stored scenario and passes it to `f`. The `Loaded` is `None` if the scenario needs data files, which
 /// these results do not hold.
-fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Option<&Draft>, Option<Loaded>) -> T) -> T {
+fn with_scenario<T>(text: &str, manifest: &ManifestFile, f: impl FnOnce(Option<&Draft>, Option<Loaded>) -> T) -> T {
     let source = manifest.provenance().build().scenario_source(text);
     let draft = Draft::read(&*source, &manifest.set.0).ok();
-    then(draft.as_ref(), draft.as_ref().and_then(|draft| draft.understand().ok()))
+    f(draft.as_ref(), draft.as_ref().and_then(|draft| draft.understand().ok()))
 }
 
 pub(super) fn run(run: &mut RunFiles) {
@@ -128,8 +128,8 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         for setting in sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.settings) {
             setting.unconfirmed |= setting.text.starts_with("not confirmed");
         }
-        let of_settings = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
-        sweep.values.notice_kinds = kinds_from_legacy_text(sweep.values.notices.iter().chain(of_settings));
+        let setting_notices = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
+        sweep.values.notice_kinds = kinds_from_legacy_text(sweep.values.notices.iter().chain(setting_notices));
     }
     if sweep.origin.format() < 15 {
         add_sweep_fields_from_legacy_text(&mut sweep.values);
@@ -151,7 +151,7 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
             let specs: Vec<_> = loaded.settings.iter().map(|setting| &setting.spec).collect();
             Some(super::setup::Setup::new(&loaded, &specs, &sweep.values.seeds))
         });
-        // Without them a screen still has the harms of whole runs, and the stored latencies.
+        // Without outcomes, the output still has the whole-run harms and the stored latencies.
         let outcomes = Numbers::new(Files::Sweep(sweep)).outcomes().unwrap_or_default();
         sweep.values.outcomes = outcomes;
         sweep.values.setup = setup;
@@ -169,16 +169,17 @@ fn add_keys_in_repair(sweep: &mut SweepFiles) {
     }
 }
 
-/// Format 13 has no intervals for `during` and `after`, which its figures now show. Without its runs they have no bars.
+/// Recomputes the intervals for `during` and `after`, which format 13 lacks. Without the runs, figures have no error
+/// bars.
 fn add_intervals(sweep: &mut SweepFiles) {
     let Ok(table) = Numbers::new(Files::Sweep(sweep)).outcomes() else { return };
     for stored in &mut sweep.values.outcomes {
-        let recount = super::outcomes::find(&table, stored.setting, stored.window, &stored.clients);
-        let Some(recount) = recount.filter(|recount| recount.count == stored.count) else { continue };
-        stored.harms.clone_from(&recount.harms);
-        for (stored, recount) in stored.operations.iter_mut().zip(&recount.operations) {
-            stored.intervals_ms.clone_from(&recount.intervals_ms);
-            stored.max_ms = recount.max_ms;
+        let recomputed = super::outcomes::find(&table, stored.setting, stored.window, &stored.clients);
+        let Some(recomputed) = recomputed.filter(|recomputed| recomputed.count == stored.count) else { continue };
+        stored.harms.clone_from(&recomputed.harms);
+        for (stored, recomputed) in stored.operations.iter_mut().zip(&recomputed.operations) {
+            stored.intervals_ms.clone_from(&recomputed.intervals_ms);
+            stored.max_ms = recomputed.max_ms;
         }
     }
 }
@@ -200,7 +201,7 @@ fn withdraw_violated_guarantees(sweep: &mut SweepFiles) {
     }
 }
 
-/// Formats 4 to 7 store these only within the text: `METRIC [in WINDOW] [SCOPE] SIGN LIMIT`.
+/// Parses the comparison and scope, which formats 4 to 7 store only as text: `METRIC [in WINDOW] [SCOPE] SIGN LIMIT`.
 fn add_comparison_and_scope(bound: &mut Bound) {
     let split = |(kind, sign)| Some((kind, bound.text.rsplit_once(&format!(" {sign} "))?.0));
     if let (None, Some((kind, subject))) = (bound.comparison, COMPARISONS.into_iter().find_map(split)) {
@@ -210,18 +211,18 @@ fn add_comparison_and_scope(bound: &mut Bound) {
     }
 }
 
-/// Formats 1 to 7 store the cluster's N, R and W, even where clients have their own.
+/// Applies the clients' own levels, since formats 1 to 7 always store the cluster's N, R and W.
 fn use_levels_of_clients(sweep: &mut SweepFiles) {
     let loaded = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| loaded);
     let Some(loaded) = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len()) else { return };
     for (stored, setting) in sweep.values.settings.iter_mut().zip(&loaded.settings) {
-        let used = ClientLevels::from_spec(&setting.spec);
-        let Replication { n, r, w, quorum, .. } = used.replication(stored.nodes);
+        let levels = ClientLevels::from_spec(&setting.spec);
+        let Replication { n, r, w, quorum, .. } = levels.replication(stored.nodes);
         stored.n = n;
         stored.r = r;
         stored.w = w;
         stored.quorum = quorum;
-        stored.levels = stored_levels(&used);
+        stored.levels = stored_levels(&levels);
     }
 }
 
@@ -234,10 +235,10 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
         setting.name = contender(&axes, setting).name;
         setting.runs = row.number("seeds").unwrap_or(0.0) as usize;
     }
-    // The verdicts of one expectation follow each other, in the order of the settings.
+    // The verdicts for one expectation are consecutive, in setting order.
     let verdicts = sweep.values.expect.chunk_by_mut(|verdict, next| verdict.setting < next.setting);
-    for (number, all) in verdicts.enumerate() {
-        for verdict in all.iter_mut() {
+    for (number, group) in verdicts.enumerate() {
+        for verdict in group.iter_mut() {
             verdict.expectation = number;
         }
     }
@@ -270,12 +271,12 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
 
 fn contender(axes: &[AxisRole], setting: &SettingOfSweep) -> Contender {
     let labels: Vec<String> = setting.values.0.iter().map(|(_, label)| label.clone()).collect();
-    let profile = QuorumSettings::new((setting.n, setting.r, setting.w), setting.quorum, None);
-    let replication = Replication::of_profile(&profile, &[], setting.nodes);
-    Contender::new(axes, &labels, replication, vec![Promise::from_quorums(&profile)])
+    let quorums = QuorumSettings::new((setting.n, setting.r, setting.w), setting.quorum, None);
+    let replication = Replication::of_profile(&quorums, &[], setting.nodes);
+    Contender::new(axes, &labels, replication, vec![Promise::from_quorums(&quorums)])
 }
 
-/// The runs in the journal of a sweep, if it is there and whole.
+/// Loads the runs from a sweep's journal, if it is present and intact.
 fn journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
     StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
     let journal_path = sweep.path.join(journal::FINISHED);
@@ -327,7 +328,7 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
 }
 
 /// Recomputes the advice from a sweep's journal, if that is present and intact. `order` is the ranking of the stored
-/// answer.
+/// recommendation.
 fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advice> {
     let origin = sweep.origin.provenance();
     let mut campaign = Campaign::from_scenario(loaded, Some(origin.header.seeds)).ok()?;
@@ -342,7 +343,7 @@ fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<
     Some(campaign.conclude(aggregate).ok()?.advice)
 }
 
-/// Puts harms, frontier and answer into the summary.
+/// Computes the harms, frontier and recommendation from `runs.csv`, and stores them in the summary.
 fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }: Setup) {
     let questions = Questions { requirements: &requirements, rank_by: None };
     let is_needed = |metric: &Metric| match metric {
@@ -388,7 +389,7 @@ impl Setup {
         })
     }
 
-    /// Without its data files the bounds of a scenario are unknown, but not its axes.
+    /// Uses only the axes, which unlike the bounds are known without the scenario's data files.
     fn of_axes(draft: &Draft, settings: &[SettingOfSweep]) -> Option<Setup> {
         let axes = AxisRole::all(&draft.base()?.sweep.axes);
         Some(Setup {
@@ -398,7 +399,7 @@ impl Setup {
     }
 }
 
-/// A row of `runs.csv` as a run. `passed` tells for each setting whether all its properties passed.
+/// Converts a row of `runs.csv` to a run. `passed` records for each setting whether all its properties passed.
 fn stored_run(
     cells: Buckets<'_>,
     columns: &[(String, Metric)],

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What tests/input/scenario_fuzz.rs tries, with other cases each time and so many of each kind: extremes of the leaves of the format, changed
+# What tests/scenario/fuzz.rs tries, with other cases each time and so many of each kind: extremes of the leaves of the format, changed
 # scenarios, assignments, traces, histories and journals. What fails is shrunk and printed.
 #   scripts/fuzz.sh [CASES]     20000 unless given
 set -euo pipefail

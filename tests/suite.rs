@@ -1,13 +1,19 @@
 //! All tests from outside but those of planted bugs, as one program: it is built once and keeps all processors busy.
 //!
-//! `cargo test judge::` runs the tests of one file.
+//! `cargo test drill::` runs the tests of one module.
 
+mod api;
 mod checker;
+mod cli;
 mod commands;
 mod common;
 mod compat;
-mod input;
-mod output;
+mod data_files;
+mod expectations;
+mod html;
 mod protocol;
 mod repo;
+mod results;
+mod scenario;
+mod terminal;
 mod validation;

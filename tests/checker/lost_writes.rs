@@ -1,6 +1,6 @@
 //! Which writes the judge counts as lost, unreachable, shadowed or masked, and which failed or deleted ones as visible.
 
-use super::covered_losses::LOST_WRITES;
+use super::shadowed_writes::LOST_WRITES;
 use crate::common::{Folder, assert_one_with_terms, copy_of, folder, run_file};
 
 #[test]

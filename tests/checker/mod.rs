@@ -1,18 +1,16 @@
 //! The judge, the auditor and the checkers of histories reach the right verdicts.
 
-mod covered_losses;
-mod explanations;
+mod bounded_memory;
+mod consistency_metrics;
+mod final_state;
 mod guarantees;
 mod histories;
-mod history_of_runs;
-mod judge;
-mod judge_keeps;
-mod judge_watched;
 mod lost_writes;
+mod observer_independence;
 mod overwrites;
-mod profile;
 mod read_back;
 mod sessions;
-mod statuses;
-mod stories;
+mod shadowed_writes;
+mod simulated_histories;
 mod stranded_writes;
+mod violation_explanations;

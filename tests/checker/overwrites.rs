@@ -2,7 +2,7 @@
 
 use dynamo_sim::check::assumptions::Threat;
 
-use crate::checker::judge_watched::judged_beside_a_historian;
+use crate::checker::observer_independence::judged_beside_a_historian;
 use crate::common::{
     Invocation, assert_one_with_terms, run_file, run_text, scenario_text, summary_notices_of_kind, three_owners,
 };

@@ -169,3 +169,13 @@ impl Folder {
         entries(self.join(directory)).iter().map(|path| (name(path), bytes(path))).collect()
     }
 }
+
+/// Returns a temporary copy of the measurements in `tests/data/measurements`.
+pub fn measurement_files() -> Folder {
+    copy_of(&["measurements"])
+}
+
+/// Returns a temporary copy of the scenarios in `tests/data/gates`.
+pub fn gate_scenarios() -> Folder {
+    copy_of(&["gates"])
+}

@@ -1,23 +1,26 @@
 //! What tests share: running the program, temporary folders, reading files, and building runs from scenarios.
 
-mod dice;
+pub mod advice;
+pub mod data_files;
 mod file_run;
 mod files;
 mod invocation;
 mod messages;
+pub mod outcomes;
 mod process;
 mod program;
+mod random;
 mod released;
 mod scenarios;
 mod searches;
 
-pub use dice::Dice;
 pub use file_run::*;
 pub use files::*;
 pub use invocation::*;
 pub use messages::*;
 pub use process::*;
 pub use program::*;
+pub use random::Dice;
 pub use released::*;
 pub use scenarios::*;
 pub use searches::*;

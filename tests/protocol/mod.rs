@@ -1,16 +1,16 @@
 //! The mechanisms of the simulated store. `paper` is the place to begin.
 
-mod chance;
 mod contracts;
-mod cost;
 mod determinism;
+mod in_flight_operations;
 mod invariants;
 mod load;
 mod mechanisms;
+pub mod metamorphic;
 mod overload;
 mod paper;
 mod policies;
 mod rare_branches;
-pub mod relations;
-mod steps;
-mod unfinished;
+mod resource_use;
+mod script_steps;
+mod seed_independence;

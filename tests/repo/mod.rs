@@ -1,7 +1,7 @@
 //! The rules of the repository itself: layers, words, and a manual that is true.
 
-mod circles;
+mod import_cycles;
 mod layers;
+mod manual;
 mod names;
-mod readme;
-mod words;
+mod wording;

@@ -1,8 +1,8 @@
 //! Checks that pruning does not change the minimum number of faults that violates a property.
 
-#[path = "../../../tests/common/dice.rs"]
+#[path = "../../../tests/common/random.rs"]
 mod dice;
-#[path = "../../../tests/checker/stories/drawn.rs"]
+#[path = "../../../tests/commands/check/exhaustive/generator.rs"]
 mod drawn;
 
 use dice::Dice;

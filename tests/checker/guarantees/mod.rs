@@ -2,9 +2,9 @@
 //! and each threat does harm in some run.
 
 mod conditions;
-mod drawn;
-mod every_field;
-mod evidence;
-mod search;
-mod spellings;
+mod counterexamples;
+mod equivalent_forms;
+mod field_generator;
+mod generator;
+mod random_search;
 mod witnesses;

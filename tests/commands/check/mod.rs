@@ -3,9 +3,14 @@
 
 #![allow(clippy::disallowed_methods, reason = "tests start the program and look at what it printed")]
 
+mod advice;
 mod causes;
-mod faults;
+mod distributed;
+mod exhaustive;
+pub mod exit_status;
+mod fault_injection;
 mod harms;
+pub mod random_scenarios;
 
 use std::process::Output;
 use std::sync::Arc;

@@ -1,11 +1,12 @@
 //! `compare` on changes whose effect is known, and on the results of released builds.
 
+mod directories;
 mod every_metric;
 mod guarantees;
+mod known_changes;
 mod matching;
-mod planted;
+mod noise;
 mod regressions;
-mod reports;
 mod significance;
 mod suites;
 
@@ -24,7 +25,7 @@ fn row<'a>(changes: &'a Changes, measure: &str) -> &'a Change {
     changes.rows.iter().find(|row| row.measure == measure).unwrap_or_else(|| panic!("no {measure}: {changes:#?}"))
 }
 
-fn folder_with(name: &str) -> Folder {
+pub fn folder_with(name: &str) -> Folder {
     folder(&[("s.json", &read(format!("tests/data/compare/{name}.json")))])
 }
 
@@ -91,7 +92,7 @@ fn measures_with<'a>(verdict: &str, changes: &'a Json) -> Vec<&'a str> {
 
 /// Asserts that the report of a suite comparison passes all `count` scenarios as not worse.
 #[track_caller]
-pub(super) fn assert_none_worse(report: &str, count: u32) {
+pub fn assert_none_worse(report: &str, count: u32) {
     let is_verdict = |line: &str| {
         let numbers: Vec<u32> = line.split_whitespace().filter_map(|word| word.parse().ok()).collect();
         line.contains(['✓', '✅']) && line.contains("worse") && numbers == [count, count]
@@ -177,7 +178,7 @@ fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
         "6.17% fail worse; successes took",
     ];
     let screen = compared(80, 1, &says);
-    let replayed = reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
+    let replayed = crate::cli::ci_reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
     assert!(replayed.1.contains(&folder.table("pr/runs.csv")[60]["digest"]), "{replayed:?}");
     folder.exits("compare pr main", 0, &["Better: failed operations"]);
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use dynamo_sim::{ComparedSeries, Scenario};
 
-use super::hidden::covers;
+use super::synthetic_clusters::covers;
 use super::{in_per_cent, measured};
 use crate::common::{read_table, root};
 

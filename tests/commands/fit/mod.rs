@@ -1,13 +1,16 @@
 //! `fit`: measured latencies beside simulated ones, and delays that are fitted to them.
 
+mod advice;
 mod assumptions;
+mod asymmetric_clusters;
+mod consistency_levels;
 mod garage;
-mod generators;
-mod hidden;
-mod inputs;
-mod testers;
-mod trust;
-mod uneven;
+mod input_formats;
+mod load_generator_extras;
+mod load_generators;
+mod report_readers;
+mod synthetic_clusters;
+mod usable_percentiles;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -23,7 +26,7 @@ fn in_per_cent(errors: &[f64]) -> String {
 #[test]
 #[ignore = "takes minutes"]
 fn reference_forecasts_have_the_stated_errors() {
-    let (garage, hidden) = (garage::table(), hidden::table());
+    let (garage, hidden) = (garage::table(), synthetic_clusters::table());
     let page = include_str!("../../data/fit/page.md").replace("{hidden}\n", &hidden).replace("{garage}\n", &garage);
     assert_golden("results/reference/fit.md", &page, "scripts/reference.sh fit");
 }

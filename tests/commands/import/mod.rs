@@ -1,12 +1,13 @@
 //! `import`: scenarios from the files of a cluster. The samples in `tests/data/import` were written for these tests.
 
-mod damage;
-mod manifests;
+mod advice;
+mod cassandra_yaml;
+mod corrupt_input;
+mod cql_schema;
+mod kubernetes;
 mod nodetool;
-mod origins;
+mod provenance;
 mod published;
-mod schema;
-mod settings;
 mod ycsb;
 
 use dynamo_sim::{Finding, Import, ImportOptions, InputFile};

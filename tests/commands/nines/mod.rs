@@ -3,13 +3,14 @@
 //! With a rate λ, a repair time D and u = λD, a node loses data when the other owners of one of its ranges are down: the
 //! losses in a year are nodes × λ × 2u on a ring with N = 2, and nodes × λ × 3u² with N = 3, or 3λu² on three nodes.
 
+mod advice;
+mod asymmetric_clusters;
 mod bounds;
-mod chain;
-mod formats;
-mod known;
-mod times;
-mod uneven;
-mod writes;
+mod exact_values;
+mod markov_chain;
+mod old_formats;
+mod repair_times;
+mod write_loss;
 
 use dynamo_sim::cluster::config::{Action, Fault, When};
 use dynamo_sim::protocol::disk::DiskFate;

@@ -2,14 +2,14 @@
 //! scenarios are in `tests/data/load`.
 
 mod capacity;
-mod closing;
-mod copies;
-mod gaps;
-mod groups;
+mod client_groups;
+mod crashed_requests;
+mod disk_stalls;
+mod known_gaps;
 mod rates;
-mod stages;
-mod stalls;
+mod surplus_replicas;
 mod throttles;
+mod worker_pools;
 
 use crate::common::{folder, one_line, printed, read_json, root, status};
 use serde_json::Value as Json;

@@ -3,11 +3,11 @@
 //! A switch that is read and then forgotten makes its pair of runs alike, and its test red.
 
 mod anti_entropy;
-mod arithmetic;
 mod clients;
 mod deletes;
+mod exact_values;
 mod faults;
-mod hints;
+mod hinted_handoff;
 mod membership;
 mod replica_selection;
 

@@ -1,8 +1,8 @@
 //! Hedges, retries, load shedding and replica selection against closed forms and a plain model.
 
-mod choices;
+mod closed_forms;
 mod coordinators;
-mod laws;
+mod replica_selection;
 
 use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::measure::{Measured, Metric, Scope};

@@ -1,8 +1,8 @@
 //! Walks the table of metrics: each row has exact cases, agrees in parts and wholes, and stays as it is under edits
 //! that nobody notices.
 
-mod before;
-mod exact;
-mod parts;
+mod exact_values;
+mod invariance;
 mod recount;
-mod unmoved;
+mod slices;
+mod windows;

@@ -1,6 +1,8 @@
 //! Cassandra, ScyllaDB and Riak: cases that follow from the rules in their source, reports of their users, and measured
 //! clusters of Garage and Riak.
 
+mod blocking_operations;
+mod cassandra_measured;
 mod connections;
 mod defaults;
 mod disks;
@@ -9,17 +11,16 @@ mod garage;
 mod gossip;
 mod hints;
 mod joins;
+mod known_mismatches;
+mod latency_rules;
 mod levels;
-mod operated;
-mod operations;
+mod maintenance;
 mod placement;
 mod reads;
 mod riak;
 mod riak_measured;
-mod running;
 mod seeds;
 mod vnodes;
-mod waits;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::cluster::outcome::RunEnd;

@@ -1,0 +1,231 @@
+//! Equivalent ways to write a scenario have the same guarantees, and `compare` finds the same faults in them.
+
+use std::collections::BTreeMap;
+
+use dynamo_sim::Scenario;
+use dynamo_sim::check::Property;
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+use serde_json::{Value as Json, json};
+
+use super::generator::{self, one_in, pick};
+use crate::common::{Folder, folder, load_file, search_size};
+use crate::protocol::metamorphic::generator::Draws;
+
+/// The `duration` of drawn scenarios.
+const LOAD_MS: u64 = 1_500;
+
+/// Begins the note of `compare` about runs with different faults or loads.
+const CONDITIONS_DIFFER: &str = "the runs differ in";
+
+/// A scenario, and the traces that it names.
+#[derive(Clone)]
+struct Experiment {
+    file: Json,
+    traces: Vec<(String, String)>,
+}
+
+type Respelling = fn(&mut Draws, &mut Experiment);
+
+const RESPELLINGS: [(&str, Respelling); 8] = [
+    ("a repeat written out", write_repeats_out),
+    ("restart for for", restart_crashes),
+    ("after for at", wait_for_steps),
+    ("a trace for a mix", trace_mixes),
+    ("other units", in_microseconds),
+    ("other names", rename),
+    ("another order", reverse),
+    ("a preset expanded", expand),
+];
+
+fn ms(time: &Json) -> Option<u64> {
+    time.as_str()?.strip_suffix("ms")?.parse().ok()
+}
+
+fn time(ms: u64) -> Json {
+    format!("{ms}ms").into()
+}
+
+fn list<'a>(experiment: &'a mut Experiment, name: &str) -> &'a mut Vec<Json> {
+    experiment.file[name].as_array_mut().expect("it is a list")
+}
+
+fn remove(object: &mut Json, field: &str) -> Option<Json> {
+    object.as_object_mut().expect("it is an object").remove(field)
+}
+
+/// A valid scenario with faults that repeat, outlast the load or never end, and with scripted operations.
+fn draw(draws: &mut Draws) -> Experiment {
+    let files = std::iter::repeat_with(|| {
+        let target = draws.one_of(&[Property::NoLostAcknowledgedWrites, Property::Linearizable, Property::Regular]);
+        let mut file = generator::scenario(draws, target);
+        let script = file["script"].as_array_mut().expect("it is a list");
+        for _ in 0..draws.number(1..=3) {
+            let mut step = pick(draws, generator::FAULTS);
+            step["at"] = draws.ms(0..=1_200).into();
+            match draws.number(1..=8) {
+                1 => {}
+                2 => step["for"] = "3600000ms".into(),
+                3 | 4 => {
+                    (step["for"], step["repeat"]) = (draws.ms(50..=200).into(), json!({ "every": "200ms", "times": 2 }))
+                }
+                _ => step["for"] = draws.ms(50..=400).into(),
+            }
+            script.push(step);
+        }
+        generator::add_operations(draws, script);
+        script.iter_mut().enumerate().for_each(|(number, step)| step["name"] = format!("s{number}").into());
+        file
+    });
+    let is_valid = |file: &Json| load(&Memory::new("drawn.json", &file.to_string()), &[]).is_ok();
+    Experiment { file: files.take(2_000).find(is_valid).expect("some scenario is valid"), traces: Vec::new() }
+}
+
+fn write_repeats_out(_: &mut Draws, experiment: &mut Experiment) {
+    let mut later = Vec::new();
+    for step in list(experiment, "script") {
+        let Some(repeat) = remove(step, "repeat") else { continue };
+        let mut second = step.clone();
+        second["name"] = format!("{}_again", step["name"].as_str().unwrap()).into();
+        second["at"] = time(ms(&step["at"]).unwrap() + ms(&repeat["every"]).unwrap());
+        later.push(second);
+    }
+    list(experiment, "script").extend(later);
+}
+
+fn restart_crashes(_: &mut Draws, experiment: &mut Experiment) {
+    let (script, mut restarts) = (list(experiment, "script"), Vec::new());
+    // A restart would also end another crash that overlaps.
+    if script.iter().any(|step| step.get("crash").is_some() && step.get("repeat").is_some()) {
+        return;
+    }
+    for step in script.iter_mut().filter(|step| step.get("crash").is_some()) {
+        let end = ms(&step["at"]).zip(ms(&step["for"])).map(|(at, lasts)| at + lasts);
+        if let Some(end) = end.filter(|end| *end < LOAD_MS) {
+            remove(step, "for");
+            restarts.push(json!({ "at": time(end), "restart": { "nodes": step["crash"]["nodes"] } }));
+        }
+    }
+    script.extend(restarts);
+}
+
+fn wait_for_steps(draws: &mut Draws, experiment: &mut Experiment) {
+    generator::wait_for_faults(draws, list(experiment, "script"));
+}
+
+fn trace_mixes(draws: &mut Draws, experiment: &mut Experiment) {
+    let mut traces = Vec::new();
+    // Rows that wait for each other may outlast a lifetime of minutes, which no closed group does.
+    let has_lifetime = experiment.file.to_string().contains("2min");
+    for group in
+        list(experiment, "clients").iter_mut().filter(|group| !has_lifetime || group["arrival"]["open"].is_object())
+    {
+        traces.extend(generator::replay_as_trace(draws, group));
+    }
+    experiment.traces.extend(traces);
+}
+
+fn in_microseconds(_: &mut Draws, experiment: &mut Experiment) {
+    fn convert(json: &mut Json) {
+        match json {
+            Json::Array(all) => all.iter_mut().for_each(convert),
+            Json::Object(fields) => fields.values_mut().for_each(convert),
+            _ => *json = ms(json).map_or(json.clone(), |ms| format!("{}us", 1_000 * ms).into()),
+        }
+    }
+    convert(&mut experiment.file);
+}
+
+fn rename(_: &mut Draws, experiment: &mut Experiment) {
+    for name in ["script", "clients"] {
+        for member in list(experiment, name) {
+            for field in ["name", "after", "client"] {
+                if let Some(old) = member[field].as_str() {
+                    member[field] = format!("other_{old}").into();
+                }
+            }
+        }
+    }
+}
+
+fn reverse(_: &mut Draws, experiment: &mut Experiment) {
+    list(experiment, "clients").reverse();
+    // A step must follow the one that it waits for.
+    let script = list(experiment, "script");
+    let waiting = Vec::from_iter(script.extract_if(.., |step| step.get("after").is_some()));
+    script.reverse();
+    script.extend(waiting);
+}
+
+fn expand(_: &mut Draws, experiment: &mut Experiment) {
+    let saved = experiment.save();
+    if let Ok(text) = Scenario::load(saved.join("s.json")).and_then(|scenario| scenario.expanded()) {
+        experiment.file = text.parse().expect("it is JSON");
+    }
+}
+
+impl Experiment {
+    fn save(&self) -> Folder {
+        let saved = folder(&[("s.json", &self.file.to_string())]);
+        self.traces.iter().for_each(|(name, text)| saved.write(name, text));
+        saved
+    }
+}
+
+/// How the two spellings differ for the program; `None` if the second is no valid scenario.
+fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
+    let saved = experiments.map(Experiment::save);
+    let results = saved.each_ref().map(|saved| Scenario::load(saved.join("s.json"))?.run());
+    let [Ok(one), Ok(other)] = results else { return None };
+    let [old, new] = saved.each_ref().map(|saved| load_file(saved.join("s.json"), &[]).settings.remove(0).spec);
+    let differing = Property::ALL.iter().filter(|property| old.guarantee(**property) != new.guarantee(**property));
+    let of_guarantees =
+        differing.map(|&one| format!("{}: {:?}, then {:?}", one.name(), old.guarantee(one), new.guarantee(one)));
+    let changes = one.compare(&other).expect("both are runs");
+    // A trace has the operations of its mix, but not their times.
+    let is_wrong = |note: &&String| {
+        note.starts_with(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
+    };
+    let lost = changes.rows.iter().filter_map(|row| row.lost_guarantee.clone());
+    Some(of_guarantees.chain(changes.notes.iter().filter(is_wrong).cloned()).chain(lost).collect())
+}
+
+fn search(pairs: std::ops::RangeInclusive<u64>) {
+    let (mut found, mut compared, count) = (BTreeMap::new(), 0, pairs.clone().count());
+    for number in pairs {
+        let mut draws = Draws::new(number);
+        let first = draw(&mut draws);
+        let (mut second, mut applied) = (first.clone(), Vec::new());
+        for (at, (name, respell)) in RESPELLINGS.into_iter().enumerate() {
+            if at as u64 == number % 8 || one_in(&mut draws, 4) {
+                respell(&mut draws, &mut second);
+                applied.push(name);
+            }
+        }
+        let Some(differences) = differences([&first, &second]) else { continue };
+        compared += 1;
+        found.extend(differences.first().map(|difference| (number, format!("{}: {difference}", applied.join(", ")))));
+    }
+    assert!(found.is_empty(), "{} of {compared} pairs differ: {found:#?}", found.len());
+    assert!(21 * compared >= 20 * count, "only {compared} of {count} second spellings are valid");
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
+    // The search would pass if it overlooked every difference.
+    let file = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "10/s" }] });
+    let healthy = Experiment { file, traces: Vec::new() };
+    let mut crashing = healthy.clone();
+    crashing.file["script"] = json!([{ "at": "100ms", "for": "100ms", "crash": "n1" }]);
+    let found = differences([&healthy, &crashing]).expect("both scenarios are valid");
+    assert!(found.iter().any(|difference| difference.starts_with(CONDITIONS_DIFFER)), "{found:?}");
+
+    search(1..=search_size(21, 120));
+}
+
+#[test]
+#[ignore = "too slow for CI: 4,000 runs"]
+fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults_in_2100_seeds() {
+    search(1_001..=3_100);
+}

@@ -1,0 +1,178 @@
+//! Gives a drawn scenario any other field that can change a run, and times at which that field matters.
+//!
+//! Most values come from the profile of `check`, so a field that is added there is searched here too.
+
+#![expect(clippy::disallowed_types, reason = "the table is a constant that takes seconds to make")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
+use serde_json::{Value as Json, json};
+
+use super::generator::{Switch, flip, one_in, pick};
+use crate::commands::check::random_scenarios::{SEEDS, add_said};
+use crate::protocol::metamorphic::generator::Draws;
+
+/// The path of a section, such as `cluster.hints`, and a value for it.
+type Section = (String, Json);
+
+/// For each field and word that the profile draws, some sections that have it.
+static OF_THE_PROFILE: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
+    let (source, mut all) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
+    let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
+    for seed in 1..=SEEDS {
+        let mut file = json!({});
+        for (path, value) in swarm.drawn(seed) {
+            *field(&mut file, &path.replace("users.", "").replace("readers.", "")) = value.to_json();
+        }
+        for top in ["cluster", "network", "clients", "chaos"] {
+            for (name, value) in file[top].as_object().into_iter().flatten().filter(|(name, _)| *name != "nodes") {
+                let path = format!("{top}.{name}");
+                let mut said = BTreeSet::from([path.clone()]);
+                add_said(value, &path, &mut said);
+                for word in said.into_iter().filter(|word| !word.contains(|c: char| c.is_ascii_digit())) {
+                    let known = all.entry(word).or_default();
+                    known.extend((known.len() < 30).then(|| (path.clone(), value.clone())));
+                }
+            }
+        }
+    }
+    all.into_values().collect()
+});
+
+/// What the profile leaves out, and queues that fill.
+const OTHERS: &[Switch] = &[
+    ("warmup", 20, r#"["500ms"]"#),
+    ("duration", 40, r#"[{"after_recovery":"500ms","at_most":"3s"}]"#),
+    (
+        "failures",
+        40,
+        r#"[{"machine":{"mtbf":"3s","back_after":"300ms"}}, {"disk":{"mtbf":"5s","replaced_after":"100ms"}},
+        {"disk":{"mtbf":"3s","replaced_after":"100ms","repair":"anti_entropy"}},
+        {"burst":{"mtbf":"1s","share":0.5,"back_after":"200ms"}}, {"burst":{"mtbf":"2s","share":0.5,"replaced_after":"200ms"}}]"#,
+    ),
+    ("chaos", 40, r#"[{"from":"1s","to":"1500ms","cut":{"every":"100ms"}}]"#),
+    ("cluster.placement", 30, r#"[{"hash":"murmur3"}, {"tokens":"allocated"}]"#),
+    ("cluster.reads", 40, r#"[{"ask":"needed","hedge":{"percentile":0.9,"warm":true}}]"#),
+    ("keys", 20, r#"[{"k1":{"value":"v"}}, {"x":{"at":"90deg"}}, {"k1":{"first":"n1"}}]"#),
+    ("cluster.coordination.admission", 10, r#"[{"limit":1}, {"limit":1,"queue":3}]"#),
+    ("cluster.storage.write", 10, r#"[{"exponential":{"mean":"30ms"}}]"#),
+    ("cluster.storage.stops_on_error", 4, "[true]"),
+    ("cluster.storage.keys_in_memory", 10, "[true]"),
+    ("cluster.storage.reads_before_writes", 10, "[true]"),
+    ("cluster.replication.stand_in_acks", 6, r#"["ignore"]"#),
+    ("cluster.anti_entropy", 8, r#"[{"every":"200ms"}, {"every":"100ms","pairs":"in_turn"}]"#),
+    ("cluster.hints", 30, r#"[{"flush_every":"2s","scan_every":"500ms"}, {"ttl":"as_tombstones"}]"#),
+    ("cluster.membership.admits_clients_after", 30, r#"["1s"]"#),
+    ("cluster.transfer.sources", 30, r#"["nearest"]"#),
+    ("cluster.ring", 40, r#"[{"owners":["n1","n2","n3","n4","n5"]}]"#),
+];
+
+const OF_THE_FIRST_GROUP: &[Switch] = &[
+    ("count", 4, "[8]"),
+    ("operations", 2, "[40]"),
+    ("failures_known", 30, r#"[{"by_effects":{"driver":"java-3"}}, {"by_effects":{"driver":"java-4"}}]"#),
+];
+
+const OF_AN_OPERATION: &[Switch] = &[
+    ("via", 4, r#"["n1"]"#),
+    ("timeout", 4, r#"["5ms", "never"]"#),
+    ("quorum", 10, r#"["sloppy", "strict"]"#),
+    ("n", 16, "[4]"),
+    ("reaches", 10, r#"[["n1","n2"]]"#),
+    ("legs", 10, r#"[{"client_request":"700ms"}, {"client_response":"lost"}]"#),
+];
+
+const STEPS: &str = r#"[
+    [{"at":"500ms","for":"1s","cut":{"between":[["n1","n2"],["n3","n4"]]}}],
+    [{"at":"500ms","for":"1s","cut":{"from":"n1","to":"all"}}],
+    [{"at":"500ms","for":"1s","link":{"from":"n1","to":"n2","slower":50,"extra":"300ms"}}],
+    [{"at":"500ms","for":"1s","crash":{"nodes":"n1","silent":true,"disk":"tail_lost"}}],
+    [{"at":"100ms","crash":{"nodes":"n1","announced":true}}, {"at":"1400ms","restart":{"nodes":"n1"}}],
+    [{"at":"100ms","for":"100ms","pause":{"nodes":"all"},"in_turn":{"by":"node","wait":"50ms"}}],
+    [{"at":"100ms","for":"300ms","crash":{"nodes":"all"},"in_turn":{"by":"rack"}}],
+    [{"at":"100ms","for":"200ms","pause":{"nodes":"n1"},"repeat":{"every":"400ms","times":3}}],
+    [{"name":"f","at":"100ms","for":"100ms","crash":{"nodes":"n1"}},
+     {"after":{"recovered":"f"},"for":"100ms","crash":{"nodes":"n2"}}],
+    [{"at":"300ms","for":"1s","disk_error":{"nodes":"n1","on":"read"}},
+     {"at":"500ms","for":"1s","disk_error":{"nodes":"n2","on":"write"}}],
+    [{"at":"500ms","for":"1s","load":{"factor":5,"hot":0.5}}],
+    [{"at":"700ms","wipe":{"nodes":"n1","fraction":0.5}}, {"at":"900ms","wipe":{"nodes":"n2","keys":["k1"]}}],
+    [{"at":"400ms","crash":{"nodes":"n2","disk":"lost"}}, {"at":"500ms","replace":{"node":"n2","with":"spare","via":"n1"}}],
+    [{"at":"400ms","join":{"node":"spare","via":"n3"}}, {"at":"600ms","leave":{"node":"n4","via":"n1"}}],
+    [{"at":"500ms","replicate":{"n":4}}], [{"at":"500ms","repair":{"nodes":"all","with":["n1","n3"]}}],
+    [{"at":"500ms","run":{"task":"gossip","node":"n1","with":"n3"}}, {"at":"600ms","run":{"task":"hints","node":"n1"}},
+     {"at":"700ms","run":{"task":"anti_entropy","node":"n1"}}],
+    [{"at":"500ms","client":"ann","update":{"key":"s","add":"a","via":"n1","r":3,"w":1,"timeout":"never"}},
+     {"at":"700ms","client":"ann","update":{"key":"s","add":"b","merge":"newest","n":3,"quorum":"strict"}},
+     {"at":"501ms","client":"bob","update":{"key":"s","remove":"a","quorum":"sloppy","legs":{"write_request":"300ms"}}}],
+    [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","via":"n4","timeout":"5ms","legs":{"forward":"300ms"}}}],
+    [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","via":"n4"},"picks":{"forwards_to":["n2"]}},
+     {"at":"700ms","client":"ann","get":{"key":"k1"},"picks":{"asks":["n1","n2"],"read_repair":false}}],
+    [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","w":3}},
+     {"at":"700ms","client":"bob","delete":{"key":"k1","context":"none","w":3}},
+     {"at":"900ms","client":"ann","get":{"key":"k1","n":4,"r":3,"quorum":"strict"}}]]"#;
+
+/// The field at a path. A word on the way, such as `"on"`, becomes an object.
+fn field<'a>(file: &'a mut Json, path: &str) -> &'a mut Json {
+    path.split('.').fold(file, |above, name| {
+        if !above.is_object() {
+            *above = json!({});
+        }
+        &mut above[name]
+    })
+}
+
+fn add_section(draws: &mut Draws, file: &mut Json) {
+    let sections = &OF_THE_PROFILE[draws.number(0..=OF_THE_PROFILE.len() as u32 - 1) as usize];
+    let (path, mut value) = draws.one_of(sections);
+    if path.starts_with("chaos") && value.get("every").is_some() {
+        value["every"] = "400ms".into();
+        value.get_mut("for").into_iter().for_each(|lasts| *lasts = "200ms".into());
+    }
+    *match path.strip_prefix("clients.") {
+        Some(own) => field(&mut file["clients"][0], own),
+        None => field(file, &path),
+    } = value;
+}
+
+fn durations<'a>(value: &'a mut Json, all: &mut Vec<&'a mut String>) {
+    match value {
+        Json::Object(fields) => fields.values_mut().for_each(|value| durations(value, all)),
+        Json::String(text) if text.starts_with(char::is_numeric) && text.ends_with('s') && !text.contains('/') => {
+            all.push(text)
+        }
+        _ => {}
+    }
+}
+
+/// Makes one time of the cluster or the network much longer, so that it outlasts a timeout or `settle`.
+fn stretch(draws: &mut Draws, file: &mut Json) {
+    let mut all = Vec::new();
+    durations(&mut file[draws.one_of(&["cluster", "cluster", "network"])], &mut all);
+    if let Some(last) = all.len().checked_sub(1) {
+        let text = &mut *all[draws.number(0..=last as u32) as usize];
+        let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap());
+        *text = format!("{}{unit}", (number.parse::<f64>().unwrap() * 20.0).ceil());
+    }
+}
+
+pub fn vary(draws: &mut Draws, file: &mut Json) {
+    file["version"] = draws.number(1..=2).into();
+    // Otherwise most time goes into linearizability with several writers, which nothing claims.
+    file["measure"] = json!({ "check_budget": 2_000, "until_settled": true });
+    flip(draws, file, OTHERS);
+    flip(draws, &mut file["clients"][0], OF_THE_FIRST_GROUP);
+    for step in file["script"].as_array_mut().unwrap().iter_mut().filter_map(Json::as_object_mut) {
+        let operations = step.iter_mut().filter(|(action, _)| ["get", "put", "delete"].contains(&action.as_str()));
+        operations.for_each(|(_, operation)| flip(draws, operation, OF_AN_OPERATION));
+    }
+    (0..draws.number(0..=4)).for_each(|_| add_section(draws, file));
+    if one_in(draws, 3) {
+        file["script"].as_array_mut().unwrap().append(pick(draws, STEPS).as_array_mut().unwrap());
+    }
+    if one_in(draws, 3) {
+        stretch(draws, file);
+    }
+}

@@ -1,0 +1,287 @@
+//! Searches random scenarios for a run that violates a guarantee, or in which the judge contradicts itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::campaign::{Campaign, RunResult, RunSummaries, simulate};
+use dynamo_sim::check::assumptions::{Guarantee, Threat};
+use dynamo_sim::check::{Finding, Property, Verdict};
+use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::scenario::spec::{Action, Spec, Versioning};
+use dynamo_sim::scenario::{Loaded, load};
+
+use super::{field_generator, generator};
+use crate::commands::check::random_scenarios::{add_said, assert_covers_the_format};
+use crate::common::{entries, load_file, root, search_size, write};
+use crate::protocol::metamorphic::generator::Draws;
+use dynamo_sim::kernel::time::Span;
+use dynamo_sim::measure::Metric;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =
+    [Property::Regular, Property::ReadYourWrites, Property::MonotonicReads];
+
+/// Each scenario is drawn among those that claim the next of these. The last one is always guaranteed.
+const TARGETS: [Property; 7] = [
+    Property::NoLostAcknowledgedWrites,
+    Property::Regular,
+    Property::Linearizable,
+    Property::ReadYourWrites,
+    Property::MonotonicReads,
+    Property::Convergence,
+    Property::NoInventedValues,
+];
+
+/// The seeds of a scenario that has come close: some property that it does not claim was violated.
+const SEEDS_IF_CLOSE: u64 = 6;
+const SEEDS: u64 = 2;
+
+/// From this number on, scenarios also have traces, scripted operations and `after`.
+const VARIED_FROM: u64 = 100_000;
+
+/// From this number on, they have any field, and the shortest `settle` that is said to suffice.
+const EVERY_FIELD_FROM: u64 = 1_000_000;
+const SETTLE_SECONDS: [u64; 10] = [2, 4, 6, 8, 12, 16, 20, 30, 45, 60];
+
+fn drawn_source(number: u64) -> (Memory, Loaded) {
+    let (mut draws, target) = (Draws::new(number), TARGETS[number as usize % TARGETS.len()]);
+    let sources = std::iter::repeat_with(|| {
+        let mut file = generator::scenario(&mut draws, target);
+        let traces = if number < VARIED_FROM { Vec::new() } else { generator::vary_spelling(&mut draws, &mut file) };
+        if number >= EVERY_FIELD_FROM {
+            generator::favour(&mut draws, &mut file, target);
+            field_generator::vary(&mut draws, &mut file);
+            file["settle"] = "60s".into();
+        }
+        let files = traces.into_iter().map(|(name, text)| (name, text.into_bytes())).collect();
+        Memory { files, ..Memory::new("drawn.json", &format!("{file:#}")) }
+    });
+    let mut valid = sources.take(4_000).filter_map(|source| load(&source, &[]).ok().map(|loaded| (source, loaded)));
+    let found = valid.find(|(_, loaded)| loaded.settings[0].spec.guarantee(target) == Guarantee::Guaranteed);
+    let (mut source, loaded) = found.expect("some scenario claims it");
+    if number < EVERY_FIELD_FROM {
+        return (source, loaded);
+    }
+    let eventual = draws.one_of(&[Property::HintsFindOwners, Property::NothingLeaks, Property::NewestWriteWins]);
+    let mut spec = loaded.base;
+    let seconds = SETTLE_SECONDS.into_iter().find(|seconds| {
+        spec.settle = Span::from_secs(*seconds);
+        spec.guarantee(if target == Property::Convergence { target } else { eventual }) == Guarantee::Guaranteed
+    });
+    source.text = source.text.replace(r#""settle": "60s""#, &format!(r#""settle": "{}s""#, seconds.unwrap_or(4)));
+    let loaded = load(&source, &[]).unwrap();
+    (source, loaded)
+}
+
+fn violation(run: &RunResult, property: Property) -> Option<&str> {
+    if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
+}
+
+/// Whether "newer" means the same to all properties. Linearizability may put concurrent writes in any order, and the
+/// others go by their timestamps. Stale reads go by dots, which some settings reuse.
+fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
+    let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
+    let has_one_writer =
+        spec.guarantee(Property::Linearizable) == Guarantee::NotGuaranteed(Threat::TimestampsDecide.reason());
+    let has_late_write = run.answers.values().any(|answer| answer.number() != Some(0.0));
+    if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
+}
+
+/// Linearizability goes by values, and the others by clocks. To it no clock is truncated, and all tombstones are one
+/// value, so a delete that timed out excuses a read of an older tombstone. Scripted puts may have equal values too.
+fn differs_by_clocks(spec: &Spec, run: &RunResult, property: Property) -> bool {
+    let truncates = spec.guarantee(Property::TruncationDropsOldest) == Guarantee::Guaranteed;
+    let deletes =
+        run.measured.as_ref().unwrap().value(&Metric::from_path("delete.count").unwrap(), &Default::default());
+    property == Property::Regular && truncates
+        || deletes.number() > Some(0.0)
+        || spec.script.iter().any(|step| matches!(step.action, Action::Put(_) | Action::Delete(_)))
+}
+
+fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
+    let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
+    let is_linearizable = run.findings[&Property::Linearizable] == Finding::Held && has_one_order(spec, run);
+    for (property, example) in Property::ALL.iter().filter_map(|&one| Some((one, violation(run, one)?))) {
+        if spec.guarantee(property) == Guarantee::Guaranteed {
+            found.push(format!("{} is guaranteed: {example}", property.name()));
+        } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
+            && is_linearizable
+            && !differs_by_clocks(spec, run, property)
+        {
+            found.push(format!("{} follows from linearizable: {example}", property.name()));
+        }
+    }
+    let all = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()])).remove(0);
+    if found.is_empty() && all.verdict == Verdict::Broken {
+        found.push(format!("all: {}", all.because));
+    }
+    found
+}
+
+/// Returns the number of runs. A scenario with a contradiction is left in `target/contradictions`.
+fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
+    let (mut runs, mut found) = (0, BTreeMap::new());
+    for number in scenarios {
+        let (source, loaded) = drawn_source(number);
+        let campaign = Campaign::new(loaded, None).unwrap().with_unasserted();
+        for seed in number..number + SEEDS_IF_CLOSE {
+            // Some rules of the format depend on what a seed draws.
+            let Ok((config, _)) = campaign.config(0, seed) else { continue };
+            let run = catch_unwind(AssertUnwindSafe(|| simulate(&config, 0, &campaign.wanted, true)));
+            runs += 1;
+            let wrong = run.as_ref().map_or(vec!["it panics".into()], |run| contradictions(&campaign, run));
+            if !wrong.is_empty() {
+                found.insert(format!("{number}/drawn.json --seed {seed}"), wrong);
+                let directory = root().join(format!("target/contradictions/{number}"));
+                write(&directory.join("drawn.json"), &source.text);
+                source.files.iter().for_each(|(name, text)| write(&directory.join(name), text));
+                break;
+            }
+            let is_close = run.is_ok_and(|run| TARGETS.iter().any(|&property| violation(&run, property).is_some()));
+            if seed + 1 >= number + SEEDS && !is_close {
+                break;
+            }
+        }
+    }
+    assert!(found.is_empty(), "{} of {runs} runs: {found:#?}", found.len());
+    runs
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn no_random_scenario_violates_a_guaranteed_property() {
+    // These have shown rarer kinds: a redirected write, a cleanup, a merged tombstone, a reaped value, backlogs, and a
+    // duplicate that overtakes its original in storage.
+    search(
+        (EVERY_FIELD_FROM..EVERY_FIELD_FROM + search_size(30, 140))
+            .chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409, 201_508]),
+    );
+}
+
+/// Each directory is named after its first seed.
+#[test]
+#[ignore = "slow"]
+fn the_scenarios_that_the_search_has_found_contradict_nothing() {
+    for directory in entries(root().join("tests/data/contradictions")) {
+        let first: u64 = directory.file_name().unwrap().to_str().unwrap().parse().unwrap();
+        let campaign =
+            Campaign::new(load_file(directory.join("drawn.json"), &[("measure.check_budget", "20000")]), None)
+                .unwrap()
+                .with_unasserted();
+        for seed in first..first + SEEDS_IF_CLOSE {
+            let run = simulate(&campaign.config(0, seed).unwrap().0, 0, &campaign.wanted, true);
+            assert_eq!(contradictions(&campaign, &run), [""; 0], "seed {seed}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "too slow for CI: 20,000 runs"]
+#[expect(clippy::disallowed_methods, reason = "the variable only says which scenarios are drawn")]
+fn none_of_many_random_scenarios_violates_a_guaranteed_property() {
+    match std::env::var("DRAWN_SCENARIOS") {
+        Ok(range) => {
+            let (first, last) = range.split_once("..").expect("DRAWN_SCENARIOS is FIRST..LAST");
+            search(first.parse().unwrap()..=last.parse().unwrap());
+        }
+        Err(_) => assert!(search(EVERY_FIELD_FROM..EVERY_FIELD_FROM + 8_000) >= 15_000),
+    }
+}
+
+/// What the search never draws, with all that is below it, and why.
+const NOT_DRAWN: &[(&str, &[&str])] = &[
+    (
+        "it does not change a run",
+        &[
+            "$schema",
+            "about",
+            "addresses",
+            "claims",
+            "digest",
+            "expect",
+            "measure",
+            "name",
+            "origins",
+            "script.expect",
+            "script.inspect",
+            "series",
+            "show",
+            "sweep",
+            "untested",
+            "windows",
+            "failures.receiver_limit",
+        ],
+    ),
+    ("it needs a user's policy", &["clients.levels"]),
+    ("a run sees only the merged scenario", &["extends"]),
+    ("a sample has the rules of its full run, and takes too long here", &["sample", "cluster.data", "failures.data"]),
+    ("the rules give delays from a file no bound", &["network.round_trips"]),
+    (
+        "it is refused or without effect there",
+        &[
+            "clients.hedge.of",
+            "clients.hedge.warm",
+            "clients.retries.on.ok",
+            "clients.routing.client_driven.among",
+            "clients.routing.client_driven.order",
+        ],
+    ),
+    ("it only renames the nodes of a script", &["roles"]),
+    ("it only says what a test inherits", &["regression"]),
+    (
+        "it is drawn below the name of a key or a leg",
+        &["keys", "script.get.legs.lost", "script.put.legs.lost", "script.delete.legs.lost", "script.update.legs.lost"],
+    ),
+    (
+        "it only moves the rows of a trace in time",
+        &["clients.arrival.trace", "clients.spread_trace", "clients.trace_rate"],
+    ),
+    (
+        "other drawn fields make such runs",
+        &[
+            "chaos.join.among",
+            "cluster.nodes",
+            "cluster.ring.tokens",
+            "cluster.coordination.timeout.get.never",
+            "cluster.coordination.timeout.put.never",
+            "cluster.hints.throttle.shared.unlimited",
+            "network.links.bandwidth.unlimited",
+            "failures.rack",
+            "failures.region",
+            "failures.burst.afr",
+            "failures.disk.afr",
+            "failures.machine.afr",
+            "script.draws",
+            "script.replicate.n.per_region",
+            "script.update.merge",
+        ],
+    ),
+];
+
+#[test]
+#[ignore = "slow"]
+fn the_search_draws_every_field_or_lists_it_with_a_reason() {
+    let mut said = BTreeSet::new();
+    for number in 0..6_000 {
+        let (mut draws, mut own) = (Draws::new(number), BTreeSet::new());
+        let mut file = generator::scenario(&mut draws, Property::NoInventedValues);
+        let files =
+            generator::vary_spelling(&mut draws, &mut file).into_iter().map(|(name, text)| (name, text.into_bytes()));
+        field_generator::vary(&mut draws, &mut file);
+        add_said(&file, "", &mut own);
+        let source = Memory { files: files.collect(), ..Memory::new("drawn.json", &format!("{file:#}")) };
+        if own.difference(&said).any(|word| !word.contains(char::is_numeric) || !word.ends_with('s'))
+            && load(&source, &[]).is_ok()
+        {
+            said.extend(own);
+        }
+    }
+    assert_covers_the_format(&said, NOT_DRAWN, "tests/checker/guarantees/field_generator.rs");
+}
+
+/// They have a hint that hides another, truncated clocks, a call for hints as a timer fires, and a late leave.
+#[test]
+fn rare_seeds_of_check_violate_nothing() {
+    for (seed, code) in [(910_747, 0), (911_047, 0), (911_390, 0), (912_399, 3)] {
+        crate::common::folder(&[]).exits(&format!("run --chaos --seed {seed}"), code, &[]);
+    }
+}

@@ -1,0 +1,256 @@
+//! Draws an input that is green, and plants one violation, changed number or unfinished sweep in it. Each command must then be
+//! not green, or name what it did not judge, in each of its formats. `SABOTAGE_INPUTS` sets the number of inputs.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Output;
+
+use serde_json::{Value as Json, json};
+
+use crate::common::outcomes::{exits, run};
+use crate::common::{
+    Dice, Folder, copy, entries, first_lines, folder, forge, one_line, printed, search_size, status, text,
+};
+
+const FORMATS: [&str; 4] = ["text", "json", "junit", "markdown"];
+
+/// By what was planted and the command: an example of a result that is green and silent.
+type Found = BTreeMap<String, String>;
+
+fn green_scenario(dice: &mut Dice) -> Json {
+    let all = [json!("lost.writes = 0"), json!("no_lost_acknowledged_writes"), json!("stale.reads <= 0")];
+    json!({
+        "version": dice.between(1, 2), "duration": "1s", "settle": "1s",
+        "cluster": { "nodes": dice.between(3, 4), "versioning": "dotted", "replication": { "quorum": "strict" } },
+        "network": { "within_region": "1ms" },
+        "chaos": [],
+        "clients": [{ "rate": "60/s", "keys": 2, "mix": { "get": 1, "put": 1 } }],
+        "expect": all[..dice.between(1, 3) as usize],
+        "sweep": if dice.between(0, 1) == 0 { json!({}) } else { json!({ "axes": { "r": [2, 3] } }) },
+    })
+}
+
+/// Makes a scenario ask for something that is false. Returns the word that names it.
+fn plant(kind: u64, scenario: &mut Json) -> &'static str {
+    let (axis, none) = (json!({ "sweep": { "axes": { "r": [2, 3] } } }), json!({}));
+    let few_gets = |field: &str, value: Json| json!({ "metric": "get.count", "below": 1, field: value });
+    let (word, expectation, fields) = match kind {
+        0 => ("get.latency.mean", json!("get.latency.mean < 1us"), none),
+        1 => ("get.count", json!({ "metric": "get.count", "equals": 1 }), none),
+        2 => ("get.count", json!({ "metric": "get.count", "close_to": 1, "within": 0.1 }), none),
+        3 => ("get.count", few_gets("over", "some".into()), none),
+        4 => ("get.count", few_gets("where", json!({ "r": 3 })), axis),
+        5 => ("get.count", json!({ "metric": "get.count", "below": [null, 1], "along": "r" }), axis),
+        6 => ("get.count", json!({ "metric": "get.count", "below": 0.001, "versus": { "metric": "put.count" } }), none),
+        7 => {
+            let windows = json!({ "windows": { "early": { "from": "0s", "to": "900ms" } } });
+            ("get.count", few_gets("window", "early".into()), windows)
+        }
+        8 => ("acks_are_honest", json!({ "property": "acks_are_honest", "must": "break" }), none),
+        9 => {
+            let mut step = json!({ "name": "planted", "at": "1ms", "client": "ann", "get": { "key": "x" } });
+            step["expect"] = json!({ "values": ["never written"] });
+            ("planted", Json::Null, json!({ "script": [step] }))
+        }
+        10 => {
+            let failures = json!({ "failures": { "disk": { "afr": 0.02, "replaced_after": "4h" } }, "chaos": null });
+            ("loss.chance", json!("loss.chance > 0.5"), failures)
+        }
+        11 => {
+            let axis = json!({ "sweep": { "axes": { "cluster.versioning": ["dotted", "last_write_wins"] } } });
+            scenario["expect"] = json!([]);
+            ("causality_tracked", json!("causality_tracked"), axis)
+        }
+        12 => ("r=9", Json::Null, json!({ "sweep": { "axes": { "r": [2, 9] } } })),
+        _ => {
+            scenario["expect"] = json!(["no_lost_acknowledged_writes"]);
+            scenario["cluster"]["replication"] = json!({ "r": 1, "w": 1 });
+            scenario["clients"][0]["keys"] = 1.into();
+            let slow = json!({ "by_leg": { "write_request": { "exponential": { "mean": "100ms" } }, "other": "1ms" } });
+            let fields = json!({ "network": { "within_region": slow }, "sweep": { "axes": { "r": [1] } } });
+            ("stale.reads", json!("stale.reads < 1"), fields)
+        }
+    };
+    scenario["expect"].as_array_mut().unwrap().extend(Some(expectation).filter(|one| !one.is_null()));
+    fields.as_object().unwrap().iter().for_each(|(name, value)| scenario[name] = value.clone());
+    word
+}
+
+const PLANTS: u64 = 14;
+
+/// Writes a scenario as `x.json`, with a drawn part of its fields in a base.
+fn write_split(folder: &Folder, dice: &mut Dice, scenario: &Json) {
+    let (mut own, mut base) = (json!({ "extends": "bases/base.json" }), json!({}));
+    for (name, value) in scenario.as_object().unwrap() {
+        (if dice.between(0, 1) == 0 { &mut own } else { &mut base })[name] = value.clone();
+    }
+    folder.write("x.json", own.to_string());
+    folder.write("bases/base.json", base.to_string());
+}
+
+/// Whether a report says that it has not judged what `word` names.
+fn names(output: &Output, format: &str, word: &str) -> bool {
+    let report = text(if format == "csv" { &output.stderr } else { &output.stdout });
+    match format {
+        "json" => is_listed(&serde_json::from_str(&report).unwrap_or_default(), word),
+        "junit" => report.split("<testcase").any(|case| {
+            case.split("</testcase>").next().is_some_and(|own| own.contains("<skipped") && own.contains(word))
+        }),
+        _ => {
+            let shown = one_line(report.split("<details>").next().unwrap()).replace('\\', "");
+            shown.contains(word) && ["not judged", "skipped"].iter().any(|it| shown.contains(it))
+        }
+    }
+}
+
+fn is_listed(json: &Json, word: &str) -> bool {
+    match json {
+        Json::Object(fields) => fields.iter().any(|(name, value)| match name.as_str() {
+            "left_out" => value.to_string().contains(word),
+            "skipped" => value.to_string().replace("\":\"", "=").contains(word),
+            _ => is_listed(value, word),
+        }),
+        Json::Array(all) => all.iter().any(|one| is_listed(one, word)),
+        _ => false,
+    }
+}
+
+fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word): (&str, &str), found: &mut Found) {
+    for format in formats {
+        let option = if formats.len() > 1 { format!("--format {format}") } else { String::new() };
+        let output = run(folder, &format!("{command} {option}"));
+        assert!(status(&output) < 4, "{planted}, {command}: {}", printed(&output));
+        if status(&output) == 0 && !names(&output, format, word) {
+            let verb: Vec<_> = command.split(' ').filter(|word| !word.starts_with('-') || word.len() > 10).collect();
+            found
+                .entry(format!("{planted}: {} as {format}", verb.join(" ")))
+                .or_insert_with(|| first_lines(12, &printed(&output)));
+        }
+        // Only a green result can be silent, and other tests show that the format does not change the status.
+        if status(&output) != 0 && search_size(true, false) {
+            break;
+        }
+    }
+}
+
+fn sabotage_a_scenario(number: u64, found: &mut Found) {
+    let (mut dice, folder) = (Dice::new(number), folder(&[]));
+    let mut scenario = green_scenario(&mut dice);
+    folder.write("green.json", scenario.to_string());
+    exits(&folder, "run green.json", 0, &[]);
+    let kind = number % PLANTS;
+    let word = plant(kind, &mut scenario);
+    write_split(&folder, &mut dice, &scenario);
+    let planted = (&*format!("plant {kind}"), word);
+    let valid = run(&folder, "validate x.json");
+    assert_eq!(status(&valid), 0, "{}: {}", planted.0, printed(&valid));
+    let with_csv = [&FORMATS[..], &["csv"]].concat();
+    let mut own = vec!["run x.json", "sweep x.json --seeds 2"];
+    // A choice judges a property that cannot hold in one setting: it takes another.
+    own.extend((kind != 11).then_some("choose x.json --budget 5"));
+    // Drills replace the axes, and say so.
+    own.extend((kind < 11).then_some("drill x.json node-down=1s"));
+    own.iter().for_each(|command| try_formats(&folder, &format!("{command} --force"), &with_csv, planted, found));
+    let files = dice.pick(&["x.json", "x.json", "green.json x.json", "x.json green.json"]);
+    for command in ["check FILES --seeds 2", "check FILES --exhaustive --faults 0", "run green.json x.json --force"] {
+        try_formats(&folder, &command.replace("FILES", files), &FORMATS, planted, found);
+    }
+}
+
+/// Stores the results of `a.json` and `b.json` below `side` in a drawn layout. Returns the directory of those of `b.json`.
+fn store(folder: &Folder, side: &str, layout: u64) -> String {
+    let places = [("a", "b"), ("a/sweep", "b/sweep"), ("a", "b/sweep"), ("a/sweep", "more/of/b"), ("a", "a/b")];
+    let (a, b) = places[layout as usize % places.len()];
+    exits(folder, &format!("sweep a.json --seeds 5 -o {side}/{a}"), 0, &[]);
+    exits(folder, &format!("sweep b.json --seeds 5 -o {side}/{b} --force"), 0, &[]);
+    if layout >= 5 {
+        exits(folder, &format!("drill a.json node-down=1s -o {side}/drills"), 0, &[]);
+    }
+    format!("{side}/{b}")
+}
+
+fn sabotage_results(number: u64, found: &mut Found) {
+    let (mut dice, folder) = (Dice::new(number), folder(&[]));
+    let mut scenario = green_scenario(&mut dice);
+    folder.write("a.json", scenario.to_string());
+    scenario["about"] = "Another scenario.".into();
+    folder.write("b.json", scenario.to_string());
+    let (layout, kind) = (dice.between(0, 9), number % 7);
+    let old = store(&folder, "old", layout);
+    copy(&folder.join("old"), &folder.join("new"));
+    exits(&folder, "compare old new", 0, &[]);
+    let (new, side) = (old.replacen("old", "new", 1), dice.pick(&["old", "new"]));
+    let hit = if side == "old" { &old } else { &new };
+    let remove = |name: &str| fs::remove_dir_all(folder.join(name)).unwrap();
+    let mut commands = vec!["compare old new".to_string(), format!("replay {side}")];
+    match kind {
+        0 => {
+            scenario["cluster"]["replication"]["w"] = 1.into();
+            folder.write("b.json", scenario.to_string());
+            run(&folder, &format!("sweep b.json --seeds 5 -o {new} --force"));
+            commands.pop();
+        }
+        1 | 2 => {
+            let (name, directory) = (dice.pick(&["runs.csv", "summary.csv", "latency.csv"]), folder.join(hit));
+            let edited = folder.read(&format!("{hit}/{name}")).trim_end().to_string() + "1\n";
+            if kind == 1 {
+                folder.write(&format!("{hit}/{name}"), edited);
+            } else {
+                forge(&directory, "runs.csv", &with_a_greater_count(&folder.read(&format!("{hit}/runs.csv"))));
+                commands.remove(0);
+            }
+        }
+        3 => {
+            let journal = folder.read(&format!("{hit}/journal.jsonl"));
+            remove(hit);
+            folder.write(&format!("{hit}/journal.partial"), journal);
+        }
+        4 => fs::remove_file(folder.join(hit).join("manifest.json")).unwrap(),
+        5 => {
+            remove(hit);
+            exits(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {hit}"), 0, &[]);
+        }
+        _ => {
+            entries(folder.join(hit)).iter().for_each(|file| fs::remove_file(file).unwrap());
+            folder.write(&format!("{hit}/unfinished.partial"), "\n");
+        }
+    }
+    let planted = (&*format!("results {kind}"), hit.as_str());
+    for command in commands {
+        let formats = if command.starts_with("compare") { &FORMATS[..] } else { &FORMATS[..1] };
+        try_formats(&folder, &command, formats, planted, found);
+    }
+}
+
+/// The table with a digit appended to the first run's number of gets.
+fn with_a_greater_count(table: &str) -> String {
+    let mut rows: Vec<_> = table.lines().map(|line| line.split(',').map(String::from).collect::<Vec<_>>()).collect();
+    let column = rows[0].iter().position(|name| name == "get.count").unwrap();
+    rows[1][column].push('1');
+    rows.iter().map(|row| row.join(",") + "\n").collect()
+}
+
+#[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
+fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
+    let inputs = std::env::var("SABOTAGE_INPUTS").map_or(inputs, |all| all.parse::<u64>().expect("a count") / 2);
+    let mut found = Found::new();
+    (0..inputs).for_each(|number| sabotage(number, &mut found));
+    let first = found.values().next().cloned().unwrap_or_default();
+    assert!(
+        found.is_empty(),
+        "green and silent:\n{}\nThe first:\n{first}",
+        found.into_keys().collect::<Vec<_>>().join("\n")
+    );
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn no_command_is_green_and_silent_about_a_planted_violation() {
+    assert_nothing_is_found(PLANTS, sabotage_a_scenario);
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn no_command_is_green_and_silent_about_sabotaged_results() {
+    assert_nothing_is_found(7, sabotage_results);
+}

@@ -1,0 +1,12 @@
+//! Behaviour that all commands share: exit statuses, signals, suites and use in CI.
+
+mod batch_recipes;
+pub mod ci_reports;
+pub mod ci_workflow;
+mod common_mistakes;
+mod escaping;
+mod exit_status_and_streams;
+mod signals;
+mod suite_failures;
+mod suites;
+mod windows_shells;

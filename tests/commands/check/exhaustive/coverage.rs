@@ -1,0 +1,65 @@
+//! Stories reach what a script with one fault reaches, and their violations are reported early.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::gate_scenarios;
+use crate::common::{folder, status, text};
+
+#[test]
+#[ignore = "slow"]
+fn a_write_may_reach_only_a_quorum_of_the_nearer_region() {
+    let place = gate_scenarios();
+    place.exits("run each-quorum-scripted.json", 1, &["stale.reads"]);
+    let check = "check each-quorum.json --exhaustive --faults";
+    place.exits(&format!("{check} 1"), 1, &["1 fault"]);
+    place.ok(&format!("{check} 0"));
+    place.ok(&format!("{check} 1 --set cluster.storage.flush=before_ack"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_outage_outlasts_the_hint_window_if_those_of_the_file_do() {
+    let check = "check hint-window.json --exhaustive --faults 1";
+    assert!(!gate_scenarios().exits(check, 1, &["hint window"]).contains("outlast hints"));
+    gate_scenarios().exits(
+        &format!("{check} --set cluster.hints.window=8min --set chaos.crash.for=9min"),
+        1,
+        &["hint window"],
+    );
+    gate_scenarios().exits(&format!("{check} --set chaos.crash.for=10s"), 0, &["outages that outlast hints"]);
+}
+
+/// R + W ≤ N, so a read can be stale without any fault. No write can be lost without one.
+const PARTIAL_QUORUMS: &str = r#"{ "version": 2, "duration": "1s",
+  "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 1, "w": 1, "quorum": "strict" } },
+  "clients": [ { "rate": "10/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "stale.reads = 0", "lost.writes = 0" ] }"#;
+
+#[test]
+fn a_violation_is_announced_once_on_standard_error() {
+    let place = folder(&[("s.json", PARTIAL_QUORUMS)]);
+    for (option, count) in [("", 1), ("--quiet", 0)] {
+        let errors = text(&place.run(&format!("check s.json --exhaustive --faults 0 {option}")).stderr);
+        assert_eq!(errors.matches("stale.reads").count(), count, "{errors}");
+        assert!(!errors.contains("lost.writes"), "{errors}");
+    }
+}
+
+#[test]
+fn fail_fast_names_the_unfinished_properties_with_any_number_of_jobs() {
+    let place = folder(&[("s.json", PARTIAL_QUORUMS)]);
+    let check = "check s.json --exhaustive --axis w=1,2 --fail-fast";
+    let [serial, parallel] = [1, 5].map(|jobs| place.run(&format!("{check} 1 --format json -j {jobs}")));
+    assert_eq!(status(&serial), 1);
+    assert_eq!(serial, parallel);
+
+    let report: Json = serde_json::from_slice(&serial.stdout).unwrap();
+    let statuses =
+        Json::from_iter(report["findings"].as_array().unwrap().iter().map(|finding| finding["status"].clone()));
+    assert_eq!(statuses, json!(["broken", "inconclusive", "inconclusive", "inconclusive"]));
+    assert_eq!(report["interrupted"], false);
+    for format in ["text", "markdown", "junit"] {
+        let said = place.exits(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
+        assert!(!said.contains("budget"), "{said}");
+    }
+    assert!(!place.exits(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));
+}

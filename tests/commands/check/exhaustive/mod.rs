@@ -1,0 +1,242 @@
+//! `check --exhaustive` finds the fewest faults that violate a property.
+
+mod coverage;
+mod generator;
+mod hard_cases;
+mod soundness;
+
+use std::process::Command;
+
+use dynamo_sim::scenario::swarm;
+use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
+use serde_json::{Value as Json, json};
+
+use super::exit_status::{said, with};
+use crate::common::{
+    Dice, assert_terms, count_with_terms, first_lines, folder, has_terms, printed, read, read_json, status,
+    tested_program,
+};
+
+fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
+    let mut options = ExhaustiveOptions::default();
+    options.faults = faults;
+    Scenario::from_text(&file.to_string()).unwrap().check_exhaustively_with(&options).unwrap()
+}
+
+#[test]
+#[ignore = "slow"]
+fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
+    let place = with("power.json");
+    assert!(said(&place, "check power.json --seeds 3").1.contains("--exhaustive"));
+    let (code, text) = said(&place, "check power.json --exhaustive");
+    assert_eq!(code, 1, "{text}");
+    assert!(count_with_terms(text.lines(), &["3 faults", "no_lost_acknowledged_writes", "2"]) > 0, "{text}");
+    let repeat = text.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).unwrap();
+    let (code, replayed) = said(&place, repeat);
+    assert!(code == 1 && replayed.contains("no_lost_acknowledged_writes: violated"), "{replayed}");
+    assert_eq!(said(&place, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
+    assert_eq!(said(&place, "check power.json --exhaustive --faults 2").0, 0);
+    assert_eq!(said(&place, "check power.json --exhaustive -j 1").1, text);
+}
+
+#[test]
+fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
+    let place = with("power.json");
+    let marks = [
+        ("text", "raise --budget"),
+        ("json", r#""status": "inconclusive""#),
+        ("junit", "<error"),
+        ("markdown", "Inconclusive"),
+    ];
+    for (format, mark) in marks {
+        let (code, text) = said(&place, &format!("check power.json --exhaustive --budget 40 --format {format}"));
+        assert!(code == 3 && text.contains(mark), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
+    let place = with("riak.json");
+    let (code, text) = said(&place, "check riak.json --exhaustive -o out");
+    assert_eq!(code, 1, "{text}");
+    assert!(count_with_terms(text.lines(), &["stand-in", "counted", "sloppy"]) > 0, "{text}");
+    assert_eq!(said(&place, "run out/riak-read_your_writes.json -o before").0, 1);
+    assert_eq!(
+        said(&place, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0,
+        0
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn three_lost_disks_make_a_read_of_three_replicas_stale() {
+    let check = stories(&read_json("tests/data/check/five.json"), 3);
+    let [finding] = check.findings() else { panic!("{}", check.text()) };
+    assert_eq!((finding.faults, finding.survives), (Some(3), Some(2)));
+    let story = Scenario::from_text(finding.story.as_ref().unwrap()).unwrap();
+    assert_eq!(story.run().unwrap().status(), Status::Violated);
+}
+
+/// Every copy of a write must be lost. A read misses it if all replicas that are in both quorums have lost it.
+#[test]
+#[ignore = "slow"]
+fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
+    for (n, r, w) in (1..=5u32).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": ["wipe"],
+            "cluster": { "nodes": 5, "replication": { "n": n, "r": r, "w": w, "quorum": "strict" } },
+            "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+            "expect": ["no_lost_acknowledged_writes", "stale.reads = 0"],
+        });
+        let fewest: Vec<_> = stories(&file, 5).findings().iter().map(|finding| finding.faults).collect();
+        assert_eq!(fewest, [Some(n), Some((r + w).saturating_sub(n))], "N={n} R={r} W={w}");
+    }
+}
+
+/// Naming the property keeps the search short. The eighth example needs eleven coordinators.
+#[test]
+#[ignore = "slow"]
+fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
+    let lost = "no_lost_acknowledged_writes";
+    let harms = [
+        ("ce-1-new-old-inversion", "put", "monotonic_reads", 0, &["failed", "some replicas"][..]),
+        ("ce-2-failed-write-visible", "put", "monotonic_reads", 0, &["failed", "some replicas"]),
+        ("ce-3-sloppy-stale-after-ack", "put", "regular", 1, &["stand-in", "counted"]),
+        ("ce-4-quorum-member-loses-disk", "put", "regular", 1, &["lost", "disk"]),
+        ("ce-5-skewed-clock", "put", lost, 1, &["first", "higher timestamp", "clock"]),
+        ("ce-6-same-coordinator", "update", lost, 0, &["vector clock"]),
+        ("ce-7-read-one-write-all", "put", "read_your_writes", 1, &["stand-in", "counted"]),
+    ];
+    for (example, write, property, faults, cause) in harms {
+        // A lost disk would violate most of these properties too, and so would a second writer under vector clocks.
+        let sessions = if property == "read_your_writes" { 1 } else { 2 };
+        let wipe = if example.contains("disk") { "on" } else { "off" };
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": { "wipe": wipe, "skew": "on" }, "expect": [property],
+            "cluster": read_json(format!("scenarios/{example}.json"))["cluster"],
+            "clients": [{ "count": sessions, "arrival": "closed", "mix": { "get": 1, write: 1 } }],
+        });
+        let check = stories(&file, 1);
+        let found = &check.findings()[0];
+        let has_cause = found.cause.as_ref().is_some_and(|own| has_terms(own, cause));
+        assert!(found.faults == Some(faults) && has_cause, "{example}: {}", check.details());
+    }
+}
+
+/// Each replica that two quorums would share must be replaced by a stand-in in one of them.
+#[test]
+#[ignore = "slow"]
+fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
+    let check = stories(&read_json("tests/data/check/crashes.json"), 3);
+    for (quorum, findings) in ["strict", "sloppy"].into_iter().zip(check.findings().chunks(9)) {
+        let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
+        let fewest: Vec<_> = shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)).collect();
+        assert_eq!(findings.iter().map(|finding| finding.faults).collect::<Vec<_>>(), fewest);
+        let cells: Vec<_> = fewest.iter().map(|faults| faults.map_or(">3".into(), |it| it.to_string())).collect();
+        assert!(read("docs/course.md").contains(&format!("|{quorum}|{}|", cells.join("|"))));
+    }
+}
+
+/// Tries stories on the configurations that `check` draws without a file, also with each store.
+#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how far each search has come")]
+fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) {
+    let (place, mut violated) = (folder(&[]), Vec::new());
+    for seed in 1..=configurations {
+        let store =
+            [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
+        let set: Vec<_> = store.map(|store| ("store".to_string(), store.to_string())).collect();
+        let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
+        let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
+        file["expect"] = json!(["all"]);
+        // With two kinds of operation, and mostly one client, the budget reaches the stories that have a fault.
+        let mut group = file["clients"][0].take();
+        let write = ["put", "update", "put", "delete"][seed as usize % 4];
+        group["mix"] = json!({ "get": 1, write: 1 });
+        group["count"] = json!(if seed % 3 == 0 { 2 } else { 1 });
+        file["clients"] = json!([group]);
+        place.write("drawn.json", file.to_string());
+        let output = Command::new(tested_program())
+            .args(["check", "drawn.json", "--exhaustive", "--faults", "1", "--budget", budget])
+            .current_dir(place.path())
+            .output()
+            .unwrap();
+        println!("seed {seed}: {}", first_lines(1, &printed(&output)));
+        if ![0, 3].contains(&status(&output)) {
+            violated.push(format!("seed {seed}: {file}\n{}", printed(&output)));
+        }
+    }
+    assert!(violated.is_empty(), "{}", violated.join("\n"));
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn no_story_violates_a_guarantee_of_a_few_drawn_configurations() {
+    assert_that_no_story_violates_a_guarantee(5, "400");
+}
+
+#[test]
+#[ignore = "too slow for CI: 600,000 stories; DYNAMO_SIM may name a release build"]
+fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
+    assert_that_no_story_violates_a_guarantee(200, "3000");
+}
+
+fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &[&str]) {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["join"], "expect": [property], "cluster": cluster,
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+    });
+    let check = stories(&file, 1);
+    assert_eq!(check.findings()[0].faults, Some(1), "{}", check.text());
+    assert_terms(check.findings()[0].cause.as_deref().expect("a cause"), cause);
+}
+
+/// A node that joins without data answers for its keys before the former owner has handed them over.
+#[test]
+fn one_join_without_data_makes_a_read_of_one_replica_stale() {
+    let replication = json!({ "n": 2, "r": 1, "w": 2, "quorum": "strict" });
+    let cluster = json!({ "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": replication });
+    assert_that_one_join_violates("read_your_writes", &cluster, &["owners", "changed"]);
+}
+
+/// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
+/// complete.
+#[test]
+#[ignore = "slow"]
+fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
+    let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
+    assert_that_one_join_violates("regular", &cluster, &["only one", "coordinators"]);
+}
+
+/// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.
+#[test]
+fn two_crashes_lose_a_write_whose_hints_expire() {
+    for (ttl, faults) in [("2s", Some(2)), ("never", None)] {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["no_lost_acknowledged_writes"],
+            "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "n": 2, "r": 1, "w": 1 }, "hints": { "ttl": ttl } },
+            "clients": [{ "arrival": "closed", "mix": { "put": 1 } }],
+        });
+        let check = stories(&file, 2);
+        assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
+        let is_told =
+            ["a hint that expired", "is down during the following put and wait"].map(|it| check.text().contains(it));
+        assert_eq!(is_told, [faults.is_some(); 2], "{}", check.text());
+    }
+}
+
+/// With W = N the put waits for its late message. A get that still began at the old time would overlap it, and could
+/// return the old value without being stale.
+#[test]
+fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["stale.reads = 0"],
+        "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1, "quorum": "strict" } },
+        "clients": [
+            { "name": "writers", "arrival": "closed", "mix": { "put": 1 } },
+            { "name": "readers", "arrival": "closed", "mix": { "get": 1 } }],
+    });
+    let place = folder(&[("story.json", stories(&file, 0).findings()[0].story.as_ref().unwrap())]);
+    place.exits("trace story.json", 0, &["get K: v0"]);
+    place.exits("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
+}

@@ -1,0 +1,223 @@
+//! The built-in profile of `check` draws every field and every word of the format, except those listed here.
+
+use std::collections::BTreeSet;
+
+use dynamo_sim::scenario::schema;
+use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
+use serde_json::Value as Json;
+
+pub const SEEDS: u64 = 3_000;
+
+/// What no seed draws, with all that is below it, and why.
+const NOT_DRAWN: &[(&str, &[&str])] = &[
+    (
+        "it does not change a run",
+        &[
+            "$schema",
+            "addresses",
+            "claims",
+            "digest",
+            "origins",
+            "measure",
+            "series",
+            "show",
+            "expect",
+            "untested",
+            "sweep",
+            "script.expect",
+            "script.inspect",
+        ],
+    ),
+    ("`check` chooses it", &["seed"]),
+    ("it fixes the outcome of chances that the seeds draw", &["script.picks"]),
+    ("it needs a user's policy", &["clients.levels"]),
+    (
+        "it reads a file",
+        &[
+            "extends",
+            "clients.arrival.trace",
+            "clients.spread_trace",
+            "clients.trace_rate",
+            "clients.trace_overlaps",
+            "network.round_trips",
+        ],
+    ),
+    (
+        "it stands for fields that are drawn; CI checks the profile with each store",
+        &[
+            "store",
+            "cluster.hints.ttl.as_tombstones",
+            "cluster.hints.flush_every",
+            "cluster.membership.admits_clients_after",
+            "cluster.placement.tokens",
+            "cluster.reads.hedge.warm",
+            "cluster.storage.keys_in_memory",
+            "cluster.storage.reads_before_writes",
+            "cluster.storage.stops_on_error",
+            "cluster.transfer.sources.nearest",
+            "clients.failures_known.by_effects.driver",
+        ],
+    ),
+    ("it becomes crashes and replacements before a run begins", &["failures"]),
+    ("the relations draw it, and compare it with full runs and with arithmetic", &["sample", "cluster.data"]),
+    ("it only renames the nodes of a script", &["roles"]),
+    ("it only says what a test inherits", &["regression"]),
+    (
+        "it spells out a cluster or keys such as the drawn fields make",
+        &[
+            "cluster.nodes.count",
+            "cluster.nodes.member",
+            "cluster.nodes.rack",
+            "cluster.nodes.region",
+            "cluster.ring.owners",
+            "cluster.ring.tokens",
+            "keys",
+            "clients.keys.only",
+        ],
+    ),
+    (
+        "`chaos` makes the same steps",
+        &[
+            "script.cut",
+            "script.link",
+            "script.pause",
+            "script.skew",
+            "script.slow",
+            "script.wipe",
+            "script.restart",
+            "script.crash.announced",
+            "script.crash.disk.tail_lost",
+            "script.join.via",
+            "script.leave.via",
+            "script.replace.via",
+        ],
+    ),
+    (
+        "it only moves steps, faults or the end of the load in time",
+        &[
+            "script.after",
+            "script.plus",
+            "script.in_turn",
+            "chaos.from",
+            "chaos.to",
+            "duration.after_recovery",
+            "duration.at_most",
+        ],
+    ),
+    ("phases and hot keys make the same operations", &["script.load"]),
+    ("every spare may join", &["chaos.join.among"]),
+    (
+        "clients make the same operations; `shrink` writes them as steps",
+        &["script.get", "script.put", "script.delete", "script.update", "script.client", "script.draws"],
+    ),
+    (
+        "a client that coordinates contacts no node",
+        &["clients.routing.client_driven.among", "clients.routing.client_driven.order"],
+    ),
+    ("it is refused there", &["clients.hedge.of", "clients.hedge.warm"]),
+    ("it loses the messages that a cut would lose", &["script.crash.silent"]),
+    ("a success is never retried", &["clients.retries.on.ok"]),
+    (
+        "it is drawn for the field above it",
+        &[
+            "cluster.coordination.timeout.get.never",
+            "cluster.coordination.timeout.put.never",
+            "cluster.hints.throttle.shared.unlimited",
+            "network.links.bandwidth.unlimited",
+        ],
+    ),
+];
+
+/// Values whose forms are not listed. Distributions have their tests in `kernel`, and the spellings of levels in `stores`.
+fn is_leaf(definition: &str) -> bool {
+    definition.starts_with("DistSpec") || ["Selector", "Duration", "Name", "Level", "Need"].contains(&definition)
+}
+
+fn below(path: &str, name: &str) -> String {
+    if path.is_empty() { name.into() } else { format!("{path}.{name}") }
+}
+
+/// The fields and words of the format as paths, and those of them that are defaults.
+#[derive(Default)]
+struct Format {
+    paths: BTreeSet<String>,
+    defaults: BTreeSet<String>,
+}
+
+impl Format {
+    fn add(&mut self, root: &Json, schema: &Json, path: &str) {
+        if let Some(name) =
+            schema["$ref"].as_str().and_then(|place| place.rsplit('/').next()).filter(|name| !is_leaf(name))
+        {
+            self.add(root, &root["$defs"][name], path);
+        }
+        for choice in ["oneOf", "anyOf", "allOf"].iter().filter_map(|kind| schema[kind].as_array()).flatten() {
+            self.add(root, choice, path);
+        }
+        let words = schema["enum"].as_array().into_iter().flatten().chain([&schema["const"]]);
+        self.paths.extend(words.filter_map(Json::as_str).filter(|word| *word != "on").map(|word| below(path, word)));
+        for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+            let path = below(path, name);
+            self.add(root, field, &path);
+            add_said(&field["default"], &path, &mut self.defaults);
+            self.paths.insert(path);
+        }
+        for element in [&schema["items"], &schema["additionalProperties"]].into_iter().filter(|it| it.is_object()) {
+            self.add(root, element, path);
+        }
+    }
+}
+
+/// Adds the fields and words below a path that a value has.
+pub fn add_said(value: &Json, path: &str, said: &mut BTreeSet<String>) {
+    match value {
+        Json::String(word) => _ = said.insert(below(path, word)),
+        Json::Array(elements) => elements.iter().for_each(|element| add_said(element, path, said)),
+        Json::Object(named) if path == "windows" && !named.contains_key("from") => {
+            named.values().for_each(|window| add_said(window, path, said))
+        }
+        Json::Object(fields) => {
+            for (name, value) in fields {
+                said.insert(below(path, name));
+                add_said(value, &below(path, name), said);
+            }
+        }
+        _ => {}
+    }
+}
+
+fn drawn() -> BTreeSet<String> {
+    let source = built_in();
+    let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
+    let mut said = BTreeSet::new();
+    add_said(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut said);
+    for (path, value) in (1..=SEEDS).flat_map(|seed| swarm.drawn(seed)) {
+        let mut above = String::new();
+        for name in path.split('.').filter(|name| !["users", "readers"].contains(name)) {
+            above = below(&above, name);
+            said.insert(above.clone());
+        }
+        add_said(&value.to_json(), &above, &mut said);
+    }
+    said
+}
+
+#[test]
+#[ignore = "slow"]
+fn random_scenarios_cover_every_field_or_list_it_with_a_reason() {
+    assert_covers_the_format(&drawn(), NOT_DRAWN, "src/scenario/swarm/variety.rs");
+}
+
+pub fn assert_covers_the_format(drawn: &BTreeSet<String>, not_drawn: &[(&str, &[&str])], generator: &str) {
+    let (root, mut format) = (schema(), Format::default());
+    format.add(&root, &root, "");
+    let is_below =
+        |path: &str, above: &str| path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    let listed = || not_drawn.iter().flat_map(|(_, paths)| paths.iter().copied());
+    let missing: Vec<&String> =
+        format.paths.iter().filter(|path| !drawn.contains(*path) && !format.defaults.contains(*path)).collect();
+    let unlisted: Vec<_> = missing.iter().filter(|path| !listed().any(|above| is_below(path, above))).collect();
+    assert!(unlisted.is_empty(), "draw these in {generator}, or list them with a reason: {unlisted:?}");
+    let needless: Vec<_> = listed().filter(|above| !missing.iter().any(|path| is_below(path, above))).collect();
+    assert!(needless.is_empty(), "these are drawn, or no longer in the format: {needless:?}");
+}

@@ -1,0 +1,312 @@
+//! Sweeps that add seeds as they need them: `choose`, `--precision`, and more seeds for a finished sweep.
+
+mod ranking;
+mod stored_results;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use dynamo_sim::{Destination, Error, Existing, Fit, Host, Progress, Results, Scenario, Threads};
+
+use crate::common::{
+    Folder, assert_has_all, assert_line, assert_same_files, entries, folder, folder_with_scenario, one_line,
+};
+
+/// A run takes a few milliseconds.
+const QUICK: &str = r#"{ "version": 1, "duration": "400ms",
+  "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "quorum": "strict" } },
+  "network": { "within_region": { "exponential": { "mean": "1ms" } } },
+  "clients": [ { "name": "users", "count": 10, "arrival": { "open": { "rate": "500/s" } },
+    "keys": { "uniform": { "count": 2 } }, "mix": { "get": 0.5, "put": 0.5 } } ],
+  "expect": [ { "metric": "get.count", "above": 1000000 } ] }"#;
+const FRESH: &str = "choose quick.json --require get.latency.p50<9ms --require stale.reads=0 --budget 12";
+const AXIS: &str =
+    r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}] --require ops.success>0.5"#;
+
+/// A part of the note about runs that earlier results already had.
+const REUSED: &str = "taken from";
+
+fn quick() -> Folder {
+    folder(&[("quick.json", QUICK)])
+}
+
+fn opened(place: &Folder, directory: &str) -> Results {
+    Results::open(place.join(directory)).expect("it opens")
+}
+
+/// Stops after so many runs.
+struct Impatient(AtomicUsize);
+
+impl Host for Impatient {
+    fn threads(&self) -> usize {
+        1
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.0.load(Ordering::Relaxed) == 0
+    }
+
+    fn progress(&self, progress: Progress<'_>) {
+        if let Progress::Runs { .. } = progress {
+            self.0.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+}
+
+/// Counts the reports that expect 45 runs, and the others.
+#[derive(Default)]
+struct Waiting([AtomicUsize; 2]);
+
+impl Host for Waiting {
+    fn progress(&self, progress: Progress<'_>) {
+        if let Progress::Runs { expected, .. } = progress {
+            self.0[usize::from(expected != 45)].fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}
+
+#[test]
+fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
+    let host = Arc::new(Waiting::default());
+    let scenario =
+        Scenario::from_text(QUICK).unwrap().axis("r", "cluster.replication.r", [1, 2]).unwrap().host(host.clone());
+    let chosen = scenario.require("get.latency.p50<9ms").unwrap().budget(40).choose().unwrap();
+    // Five seeds for both settings, and 35 more for the first.
+    assert_eq!(chosen.digests().len(), 45);
+    let [right, wrong] = host.0.each_ref().map(|count| count.load(Ordering::Relaxed));
+    assert!(right > 45 && wrong == 0, "{right} right, {wrong} wrong");
+}
+
+#[test]
+#[ignore = "slow"]
+fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still_win() {
+    let place = quick();
+    let screen = place.screen(FRESH, 0);
+    assert_line(&screen, &["✓ N=2 R=1 W=2", "cheapest", "not confirmed", "N=2 R=2 W=1"]);
+    assert_has_all(&one_line(&screen), &["get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
+    let results = opened(&place, "results/quick/choose");
+    let answer = results.answer().expect("it was chosen");
+    let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
+    assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12]), "a bound is met only at the budget");
+    assert!(seeds(Fit::Undecided).len() >= 5 && seeds(Fit::Undecided).iter().all(|seeds| *seeds == 5));
+    assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
+    assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
+    place.ok("plot results/quick/choose --format svg");
+    place.ok("report results/quick/choose");
+    let by_writes = format!("{FRESH} --by put.latency.p50");
+    let screen = place.screen(&by_writes, 0);
+    assert_line(&screen, &["✓ N=3 R=3 W=1", "lowest", "put.latency.p50"]);
+    assert_line(&screen, &[REUSED]);
+    place.exits(
+        &format!("{FRESH} --set cluster.replication.n=3 -o three"),
+        0,
+        &["6 settings", "N=3 R=1 W=3 is the cheapest"],
+    );
+}
+
+#[test]
+fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
+    let place = quick();
+    place.exits(
+        "choose quick.json --set n=2 -o own --details",
+        1,
+        &["No setting meets the bound", "× 5 seeds", "get.count"],
+    );
+    // No 600 gets can show that under one in a thousand is slow.
+    place.exits(
+        "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
+        3,
+        &["too few samples: 620 of 10,000; add seeds"],
+    );
+    place.exits(
+        "choose quick.json --require recovery.time<1s --set n=2 -o none --details",
+        3,
+        &["× 5 seeds", "recovery.time: no data"],
+    );
+    place.exits(
+        "choose quick.json --require regular --budget 5 -o regular",
+        0,
+        &["N=2 R=1 W=2 is the cheapest", "regular: cannot hold"],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn choose_writes_the_same_bytes_with_any_jobs_interruptions_and_workers() {
+    let place = quick();
+    place.ok(&format!("{FRESH} -j 1 -o one"));
+    let one = place.files("one");
+    place.ok(&format!("{FRESH} -j 3 -o three"));
+    assert_same_files(&one, &place.files("three"));
+
+    let scenario = Scenario::load(place.join("quick.json")).and_then(|file| file.require("get.latency.p50<9ms"));
+    let scenario = scenario.and_then(|scenario| scenario.require("stale.reads=0")).expect("they are bounds").budget(12);
+    scenario.choose().and_then(|choice| choice.save(place.join("memory"))).expect("it is saved");
+    assert_same_files(&one, &place.files("memory"));
+
+    let plan = scenario.plan_choice().expect("it is valid");
+    let stopped = Destination::new(place.join("stopped")).existing(Existing::ResumeIfInterrupted);
+    for runs in [20, 35] {
+        let ended = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
+        assert!(
+            matches!(&ended, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
+            "{ended:?}"
+        );
+    }
+    place.refused(&format!("{FRESH} -o stopped"), 4, "--resume");
+    place.ok(&format!("{FRESH} --resume -o stopped"));
+    assert_same_files(&one, &place.files("stopped"));
+
+    let (mut writer, worker) = (plan.begin_sweep(place.join("workers")).expect("it begins"), plan.worker());
+    let early = worker.simulate(dynamo_sim::Job { setting: 0, seed: 6 }, &Threads(1)).expect("it runs");
+    assert!(writer.add(&early).is_err(), "the first round does not ask for it");
+    while let jobs @ [_, ..] = &writer.pending()[..] {
+        jobs.iter().rev().try_for_each(|job| writer.add(&worker.simulate(*job, &Threads(1))?)).expect("they are added");
+    }
+    writer.finish().expect("it is complete");
+    assert_same_files(&one, &place.files("workers"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn precision_adds_ten_seeds_at_a_time_until_it_is_reached_or_the_budget_ends() {
+    let place = quick();
+    let sweep = format!("sweep quick.json {AXIS}");
+    place.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
+    let precision = opened(&place, "two").precision().expect("it was asked for");
+    for setting in &precision.settings {
+        assert!(setting.reached && setting.seeds > 40 && setting.seeds % 10 == 0, "{setting:?}");
+        assert!(setting.latencies.len() == 2 && setting.latencies.iter().all(|one| one.high <= 1.020_01 * one.value));
+    }
+    let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
+    let screen = place.screen(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
+    assert_line(&screen, &["budget ended", "2%"]);
+    place.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
+    assert_same_files(&place.files("two"), &place.files("out"));
+    place.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
+    let place = quick();
+    let sweep = format!("sweep quick.json {AXIS}");
+    place.ok(&format!("{sweep} --seeds 1..9 -o whole"));
+    place.ok(&format!("{sweep} --seeds 2..6 -o out"));
+    place.exits(
+        &format!("{sweep} --seeds 1..9 -o out --dry-run"),
+        0,
+        &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
+    );
+    assert_line(&place.screen(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
+    assert_same_files(&place.files("whole"), &place.files("out"));
+    for other in ["--seeds 1..8", "--seeds 2..20", "--seeds 1..20 --set cluster.nodes=5"] {
+        place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
+    }
+    assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
+    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
+    place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
+    place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
+}
+
+#[test]
+fn an_interrupted_extension_keeps_the_finished_results_and_resumes() {
+    let place = quick();
+    place.exits("sweep quick.json --seeds 9 -o whole", 1, &[]);
+    place.exits("sweep quick.json --seeds 3 -o out", 1, &[]);
+    let plan = Scenario::load(place.join("quick.json")).and_then(|file| file.seeds(9).validate()).expect("it is valid");
+    let ended = plan.host(Arc::new(Impatient(3.into()))).sweep_into(place.join("out"));
+    assert!(matches!(&ended, Err(Error::Interrupted(text)) if text.contains("5 of 9 runs")), "{ended:?}");
+    assert_eq!(opened(&place, "out").digests().len(), 3);
+    place.refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
+    place.exits("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
+    assert_same_files(&place.files("whole"), &place.files("out"));
+}
+
+#[test]
+fn a_dry_run_gives_the_least_and_the_most_runs() {
+    let place = quick();
+    let screen = place.screen(&format!("{FRESH} --dry-run"), 0);
+    assert_line(&screen, &["runs 50 to 120", "10 settings", "1 to 12"]);
+    assert_line(&screen, &["3/1/2"]);
+    let plan: serde_json::Value =
+        place.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
+    assert_eq!([&plan["runs_least"], &plan["runs"]], [40, 200]);
+    assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
+}
+
+#[test]
+fn options_that_cannot_work_are_refused_before_anything_runs() {
+    let place = quick();
+    for (arguments, says) in [
+        ("choose quick.json --set expect=[]", &["no bounds", "--require"][..]),
+        ("choose quick.json --require get.latency.p99", &["get.latency.p99\"", "METRIC<VALUE"]),
+        ("choose quick.json --require stale.fracton<1%", &["`stale.fraction`"]),
+        ("choose quick.json --budget 4", &["budget", "4", "5 seeds"]),
+        ("choose quick.json --budget 18446744073709551615", &["budget", "1000000"]),
+        ("choose quick.json --by nothing", &["rank", "\"nothing\""]),
+        ("sweep quick.json --by get.latency.p50 --set expect=[]", &["no bound"]),
+        ("sweep quick.json --precision 2", &["--precision", "2%"]),
+        ("sweep quick.json --precision 0", &["precision", "above 0"]),
+        ("sweep quick.json --precision 2% --shard 1/2", &["--precision", "--shard"]),
+        ("sweep quick.json --budget 20", &["--precision"]),
+    ] {
+        place.refused_with(arguments, 2, says);
+    }
+    assert!(!place.join("results").exists());
+}
+
+#[test]
+fn with_replicas_per_region_choose_tries_named_consistency_levels() {
+    let two_regions = QUICK.replace(r#""nodes": 4"#, r#""nodes": 6, "regions": ["east", "west"]"#);
+    let two_regions = two_regions.replace(r#""within_region""#, r#""between_regions": "5ms", "within_region""#);
+    let place = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
+    let plan = |more: &str| place.ok(&format!("{FRESH} --dry-run{more}"));
+    let all = plan("");
+    assert!(all.contains("local_quorum/each_quorum"), "{all}");
+    let reads_only = plan(" --set cluster.replication.w=quorum");
+    assert!(reads_only.contains("local_one") && !reads_only.contains("each_quorum"), "{reads_only}");
+    assert!(all.contains("2/2"), "the scenario's own R and W are tried too: {all}");
+}
+
+#[test]
+fn choose_tries_named_consistency_levels_if_the_scenario_uses_them() {
+    let place =
+        folder(&[("quick.json", &QUICK.replace(r#""quorum""#, r#""r": "local_one", "w": "quorum", "quorum""#))]);
+    place.ok(&format!("{FRESH} -o chosen"));
+    let summary = place.json("chosen/summary.json");
+    let labels = summary["axes"][0]["values"].as_array().unwrap();
+    for label in ["2/one/quorum", "3/local_one/quorum", "3/quorum/quorum", "3/all/one"] {
+        assert!(labels.contains(&label.into()), "{label} is not in {labels:?}");
+    }
+    let majorities = labels.iter().position(|label| label == "3/quorum/quorum").unwrap();
+    assert_eq!(summary["settings"][majorities]["levels"]["overlap"], "always");
+    assert!(summary["answer"].to_string().contains("N=3 R=quorum W=quorum"), "{}", summary["answer"]);
+}
+
+#[test]
+fn choose_accepts_any_bound_on_stale_reads_if_overlapping_quorums_rule_them_out() {
+    let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
+    let command =
+        format!("choose s.json --set duration=200ms --set expect=[] {axis} --budget 5 --require stale.fraction<0.001%");
+    folder_with_scenario("compare/regressions/gate").exits(
+        &command,
+        0,
+        &["R=2 W=2 is the cheapest", "meets the bound, by a guarantee"],
+    );
+}
+
+#[test]
+fn a_recommendation_warns_of_failures_that_no_bound_covers() {
+    // With one of three replicas down, W=3 fails every put and W=2 none.
+    let scenario = r#"{ "version": 2, "duration": "400ms",
+        "cluster": { "nodes": 3, "detector": "perfect", "replication": { "quorum": "strict" } },
+        "clients": [{ "rate": "200/s", "mix": { "get": 1, "put": 1 } }], "script": [{ "at": "200ms", "crash": "n1" }] }"#;
+    let folder = crate::common::folder(&[("a.json", scenario)]);
+    let first_lines = |options: &str| {
+        let output = folder.ok(&format!("choose a.json --budget 5 --require get.latency.p50<1s {options}"));
+        crate::common::one_line(&crate::common::first_lines(2, &output))
+    };
+    assert!(first_lines("--axis w=3").contains("100% of puts"));
+    assert!(!first_lines("--axis w=2").contains("of puts"));
+}

@@ -1,0 +1,55 @@
+//! Drills: their numbers against arithmetic, the command, and runs on a sample. `tests/data/mechanisms/recovery.json` has the
+//! steps that they are made of.
+
+mod command;
+mod exact_values;
+mod gossip_skipping;
+mod output;
+mod rolling_faults;
+mod sampled_verdicts;
+mod sampling;
+mod table;
+mod targets;
+mod windows;
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, folder, read_json, root};
+
+/// Cassandra with six nodes in three racks of each region, at LOCAL_QUORUM. Each has two tokens, evenly spaced.
+fn cluster(regions: &[&str], rate: u32, keys: u32) -> Json {
+    let (mut nodes, mut tokens) = (Vec::new(), json!({}));
+    for (offset, region) in regions.iter().enumerate() {
+        for place in 0..6 {
+            let name = format!("n{}", nodes.len() + 1);
+            tokens[&name] = json!([0, 180].map(|half| format!("{}deg", half + 30 * place + offset)));
+            nodes.push(json!({ "name": name, "region": region, "rack": format!("{region}-{}", place % 3) }));
+        }
+    }
+    json!({
+        "version": 1, "store": "cassandra-4.1", "duration": "1s",
+        "cluster": { "nodes": nodes, "regions": regions, "ring": { "tokens": tokens },
+            "replication": { "r": "local_quorum", "w": "local_quorum" } },
+        "network": { "within_region": "500us", "between_regions": "30ms" },
+        "clients": [ { "name": "app", "count": 12, "arrival": { "open": { "rate": format!("{rate}/s") } },
+            "mix": { "get": 0.5, "put": 0.5 }, "keys": { "uniform": { "count": keys } } } ],
+    })
+}
+
+fn with(scenario: &Json) -> Folder {
+    folder(&[("x.json", &scenario.to_string())])
+}
+
+/// A folder with a scenario of `tests/data/drills`, whose first group has this rate.
+fn fixture_file(name: &str, rate: u32) -> Folder {
+    let mut scenario = read_json(root().join(format!("tests/data/drills/{name}.json")));
+    scenario["clients"][0]["arrival"]["open"]["rate"] = json!(format!("{rate}/s"));
+    with(&scenario)
+}
+
+#[track_caller]
+#[allow(clippy::disallowed_macros, reason = "`--nocapture` shows the numbers")]
+fn assert_near(what: &str, found: f64, wanted: f64, tolerance: f64) {
+    println!("{what}: {found} for {wanted}");
+    assert!((found / wanted - 1.0).abs() <= tolerance, "{what}: {found} is not within {tolerance} of {wanted}");
+}

@@ -1,0 +1,248 @@
+//! The readers of `fit` take what a report has.
+
+use dynamo_sim::{InputFile, Measurements, Scenario};
+use serde_json::{Value as Json, json};
+
+use crate::common::measurement_files;
+use crate::common::read;
+
+fn file(name: &str) -> String {
+    read(format!("tests/data/measurements/{name}"))
+}
+
+/// The JSON of a comparison with a report.
+pub fn compared(label: &str, text: &str) -> Json {
+    let scenario = Scenario::from_text(&file("base.json")).unwrap().set("clients.0.mix.update", 1).unwrap();
+    // At a high rate the samples take little virtual time.
+    let scenario = scenario.set("clients.0.rate", "10000/s").unwrap().set("clients.0.keys", 100).unwrap();
+    let measured = Measurements::default().with(label.trim_end_matches('='), &InputFile::from_text("m", text)).unwrap();
+    serde_json::from_str(&scenario.fit(&measured, &[]).unwrap().json()).unwrap()
+}
+
+/// The highest quantile that is used of each operation.
+fn tails(fit: &Json) -> Json {
+    let mut tails = json!({});
+    for series in fit["series"].as_array().unwrap() {
+        tails[series["op"].as_str().unwrap()] =
+            series["quantiles"].as_array().unwrap().last().unwrap()["quantile"].clone();
+    }
+    tails
+}
+
+#[track_caller]
+pub fn assert_says(texts: &Json, words: &str) {
+    assert!(texts.to_string().contains(words), "{texts}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cluster_that_is_fitted_without_a_median_has_the_measured_mean() {
+    let place = measurement_files();
+    place.ok("fit reads.json --measured ycsb-without-a-median.txt --free network,storage -o fitted.json");
+    place.ok("run fitted.json --set sweep=null --set duration=40s -o out");
+    let mean = place.json("out/summary.json")["metrics"]["get.latency.mean_ms"].as_f64().unwrap();
+    assert!((mean / 2.0 - 1.0).abs() < 0.1, "{mean}");
+}
+
+#[test]
+fn each_reader_takes_the_mean() {
+    for text in [
+        &file("ycsb-without-a-median.txt"),
+        "READ - Takes(s): 9.0, Count: 9000, Avg(us): 2000, 99th(us): 9100\n",
+        "Latency mean : 2.0 ms [READ: 2.0 ms]\nLatency median : 1.5 ms [READ: 1.5 ms]\n",
+        "Mode: read\nTime (avg): 3s\nraw latency :\n 99.9th: 9ms\n mean: 2ms\n",
+        "Average: 0.0020 secs\nLatency distribution:\n 99% in 0.0090 secs\n",
+        "Thread Stats\nLatency 2.00ms 1.00ms 20.00ms 80.00%\nLatency Distribution\n 99% 9.00ms\n",
+        "Latencies [mean, 50, 99] 2ms, 1ms, 9ms\n",
+        "http_req_duration...: avg=2ms p(99)=9ms\n",
+        "Type,Name,Request Count,Median Response Time,Average Response Time,Average Content Size\nGET,/kv,900,1,2,700\n",
+        "read_avg_ms,write_avg_ms,avg_gc_ms,read_p99_ms\n2,5,7,9\n",
+        "quantile,get_ms\nmean,2\np50,1\np99,5\n",
+        "time,mean_ms,p99_ms\n10:00,1,9\n10:01,2,9\n10:02,7,9\n",
+        "run,[READ] AverageLatency(us),[READ] 99thPercentileLatency(us)\na,2000,9000\n",
+    ] {
+        assert_eq!(compared("get=", text)["series"][0]["mean"]["measured_ms"], 2.0, "{text}");
+    }
+}
+
+#[test]
+fn a_mean_that_failures_or_a_few_stalls_decide_is_left_out() {
+    for text in [
+        "Latencies [mean, 50, 90, max] 3ms, 1ms, 4ms, 2s\nSuccess [ratio] 99.90%\n",
+        "Latencies [mean, 50, 99] 30ms, 1ms, 9ms\n",
+    ] {
+        let fit = compared("get=", text);
+        assert!(fit["series"][0]["mean"].is_null(), "{text}");
+        assert_says(&fit["notes"], "the mean");
+    }
+}
+
+#[test]
+fn an_operation_without_a_usable_percentile_does_not_refuse_the_others() {
+    let text = file("ycsb-with-few-updates.txt");
+    let fit = compared("", &text);
+    assert_eq!(tails(&fit), json!({ "get": 0.95 }));
+    assert_says(&fit["notes"], "55 requests");
+    let failing = compared("", &(text + "[UPDATE], Return=ERROR, 55\n"));
+    assert_says(&failing["warnings"], "50.00% of the puts failed");
+    assert_eq!(tails(&compared("", "op,p50_ms\nread,2\nwrite,0\n")), json!({ "get": 0.5 }));
+    measurement_files().refused("fit base.json --measured put=ycsb-with-few-updates.txt", 2, "55 requests");
+}
+
+#[test]
+fn an_absent_key_is_an_answer() {
+    let rows = |head: &str, row: &str| format!("{head}\n{}", format!("{row}\n").repeat(1_000));
+    for text in [
+        file("hey-404.txt"),
+        file("stress-none-found.txt"),
+        "Requests [total] 2000\nLatencies [mean, 50, 99] 2ms, 1ms, 9ms\nSuccess [ratio] 60.00%\n\
+         Status Codes [code:count] 200:1200  404:800\n"
+            .into(),
+        rows("latency_ms,status", "2,404"),
+        rows("timeStamp,elapsed,label,responseCode,success", "1,2,Read,404,false"),
+        rows("metric_name,timestamp,metric_value,expected_response,status", "http_req_duration,1,2,false,404"),
+    ] {
+        let fit = compared("get=", &text);
+        assert_eq!(tails(&fit), json!({ "get": 0.99 }), "{text}");
+        assert!(!fit["warnings"].to_string().contains("measured_failures"), "{fit}");
+    }
+}
+
+/// 5,000 errors of 500 s × 10,000/s are a tenth of the requests above P99.
+#[test]
+fn the_errors_of_a_long_run_of_hey_are_a_share_of_all_its_requests() {
+    assert_eq!(tails(&compared("get=", &file("hey-long.txt"))), json!({ "get": 0.99 }));
+    assert_eq!(tails(&compared("get=", &file("hey-long.txt").replace("[5000]", "[50000]"))), json!({ "get": 0.9 }));
+}
+
+#[test]
+fn what_may_be_a_failure_or_an_answer_gets_a_warning_with_its_share() {
+    let idle = file("wrk2-idle.txt");
+    let statuses =
+        idle.replace("Socket errors: connect 0, read 0, write 0, timeout 5800", "Non-2xx or 3xx responses: 600");
+    let rare = statuses.replace("6000 req", "6000000 req").replace("400 conn", "8 conn").replace("6.00ms", "1.20s");
+    let k6 = "http_req_duration...: avg=2ms med=2ms p(99)=9ms\n { expected_response:true }...: avg=2ms med=2ms p(99)=9ms\n\
+              http_req_failed...: 30.00%\nhttp_reqs...: 9000 9/s\n";
+    for (text, share) in [(&*idle, "96.67%"), (&statuses, "10.00%"), (&rare, "0.01%"), (k6, "30.00%")] {
+        let fit = compared("get=", text);
+        assert_eq!(tails(&fit), json!({ "get": 0.99 }), "{text}");
+        assert_says(&fit["warnings"], share);
+    }
+}
+
+#[test]
+fn timeouts_within_requests_that_succeeded_are_no_latency() {
+    let results = file("stress-retried.txt");
+    let log = "com.datastax.driver.core.exceptions.ReadTimeoutException: read timed out\n".repeat(450);
+    assert_eq!(tails(&compared("", &(log + &results))), json!({ "put": 0.99, "get": 0.5 }));
+    assert_says(&compared("", &results)["warnings"], "retries");
+    assert_eq!(tails(&compared("", &file("ycsb-f.txt"))), json!({ "get": 0.5, "update": 0.5, "put": 0.99 }));
+}
+
+#[test]
+fn the_level_of_a_pasted_command_is_used() {
+    let stress = file("level-in-the-pasted-command.txt");
+    for text in [
+        stress.replace("cl=", "\\\n  cl="),
+        stress,
+        format!("$ ycsb run -p cassandra.readconsistencylevel=QUORUM\n{}", file("ycsb-without-a-median.txt")),
+        "$ scylla-bench -consistency-level quorum\nTime (avg): 3s\nraw read latency :\n 99.9th: 9ms\n".into(),
+        "$ latte run --consistency=QUORUM\nCYCLE LATENCY for read [ms] ══\n 50 2.000\n".into(),
+    ] {
+        assert_eq!(compared("", &text)["series"][0]["level"], "quorum", "{text}");
+    }
+}
+
+fn failure_warnings(fit: &Json) -> usize {
+    fit["warnings"].as_array().unwrap().iter().filter(|warning| warning["kind"] == "measured_failures").count()
+}
+
+#[test]
+fn an_ignored_column_of_errors_gives_a_warning() {
+    for (heading, cell, warnings) in [
+        ("errors", "800", 1),
+        ("error_rate", "0.4", 1),
+        ("timeouts", "3", 1),
+        ("errors", "0", 0),
+        ("timeout_ms", "2000", 0),
+        ("std_error", "0.1", 0),
+        ("read_errors", "800", 0),
+    ] {
+        let fit = compared("", &format!("events,put_p50_ms,{heading}\n2000,2,{cell}\n"));
+        assert_eq!(failure_warnings(&fit), warnings, "{heading}: {fit}");
+    }
+}
+
+/// 180 s at 10,000/s are 1.8 million responses, of which hey keeps one million.
+#[test]
+fn the_mean_of_hey_is_left_out_above_a_million_responses() {
+    let statuses = "Status code distribution:\n [200] 1000000 responses\n";
+    for (total, statuses, mean) in [
+        ("Total: 180.0000 secs", statuses, Json::Null),
+        ("Total: 180.0000 secs", "", Json::Null),
+        ("", statuses, Json::Null),
+        ("Total: 100.0000 secs", statuses, json!(2.3)),
+    ] {
+        let text = format!(
+            "{total}\nAverage: 0.0023 secs\nRequests/sec: 10000.0000\nLatency distribution:\n 99% in 0.0028 secs\n{statuses}"
+        );
+        assert_eq!(compared("get=", &text)["series"][0]["mean"]["measured_ms"], mean, "{text}");
+    }
+}
+
+fn median_ms(fit: &Json) -> Json {
+    let quantiles = fit["series"][0]["quantiles"].as_array().unwrap();
+    quantiles.iter().find(|quantile| quantile["quantile"] == 0.5).unwrap()["measured_ms"].clone()
+}
+
+#[test]
+fn a_ycsb_summary_takes_the_larger_of_the_found_and_the_not_found_reads() {
+    for (label, name, absent, median) in [
+        ("", "READ-FAILED", 8000, 0.6),
+        ("", "READ-NOT_FOUND", 8000, 0.6),
+        ("", "READ-FAILED", 500, 1.2),
+        ("tag:READ=", "READ-FAILED", 8000, 1.2),
+        ("get,tag:READ-FAILED=", "READ-FAILED", 500, 0.6),
+    ] {
+        let text = format!(
+            "[READ], Operations, 2000\n[READ], 50thPercentileLatency(us), 1200\n[READ], Return=OK, 2000\n\
+             [READ], Return=NOT_FOUND, {absent}\n[{name}], Operations, {absent}\n[{name}], 50thPercentileLatency(us), 600\n"
+        );
+        let fit = compared(label, &text);
+        assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(median), 0), "{label} {text}");
+        assert!(!fit["notes"].to_string().contains("requests failed"), "{fit}");
+    }
+}
+
+/// 20 reads find their key in 1 ms, and 40 find none in 3 ms.
+#[test]
+fn samples_of_reads_that_found_nothing_are_pooled_with_the_others() {
+    let raw = |name: &str, row: &str, count| {
+        format!(
+            "{name} latency raw data: op, timestamp(ms), latency(us)\n{}",
+            format!("{name},1,{row}\n").repeat(count)
+        )
+    };
+    for text in [
+        raw("READ", "1000", 20)
+            + "[READ], Return=OK, 20\n[READ], Return=NOT_FOUND, 40\n"
+            + &raw("READ-FAILED", "3000", 40),
+        raw("READ", "1000", 20) + &raw("READ-NOT_FOUND", "3000", 40),
+        format!("get_ms,status\n{}", "1,OK\n3,NOT_FOUND\n3,NOT_FOUND\n".repeat(20)),
+    ] {
+        let fit = compared("", &text);
+        assert_eq!((median_ms(&fit), failure_warnings(&fit)), (json!(3.0), 0), "{text}");
+    }
+}
+
+#[test]
+fn raw_ycsb_failures_count_only_as_often_as_errors_were_returned() {
+    let text = format!(
+        "READ latency raw data: op, timestamp(ms), latency(us)\n{}[READ], Return=OK, 20\n[READ], Return=ERROR, 1\n\
+         [READ], Return=NOT_FOUND, 39\nREAD-FAILED latency raw data: op, timestamp(ms), latency(us)\n{}",
+        "READ,1,1000\n".repeat(20),
+        "READ-FAILED,1,3000\n".repeat(40)
+    );
+    // Of the 59 answers, 39 took 3 ms.
+    assert_eq!(median_ms(&compared("", &text)), 3.0);
+}

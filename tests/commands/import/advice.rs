@@ -1,0 +1,75 @@
+//! What `import` advises.
+
+use std::collections::BTreeMap;
+
+use crate::common::advice::between;
+use crate::common::{Folder, assert_line, copy_of, one_line};
+
+const SHORT: &str = "--set duration=1s --set warmup=0s";
+
+fn cluster_files() -> Folder {
+    let folder = copy_of(&["import/files"]);
+    folder.write("old.yaml", "num_tokens: 4\ninitial_token: 0\nread_request_timeout_in_ms: 5000\n");
+    folder
+}
+
+#[test]
+#[ignore = "slow"]
+fn what_is_named_beside_an_assumption_replaces_it() {
+    let folder = cluster_files();
+    let limit = "--set cluster.coordination.admission.timeout=12s";
+    let assumptions = |arguments: &str| {
+        let said = folder.exits(&format!("import --force {arguments}"), 0, &[]);
+        between(&said, "Assumed, and", "scenario in").to_string()
+    };
+    let mut by_file = BTreeMap::new();
+    for (file, advice, remedy) in [
+        ("old.yaml", "(--store)", "--store cassandra-5.0"),
+        ("old.yaml", "(--copies,", "--copies 2"),
+        ("old.yaml", "(--nodes,", "--nodes 4"),
+        ("old.yaml", "nodetool status)", "status.txt"),
+        ("old.yaml", "(--level)", "--level one"),
+        ("old.yaml", "(--write-level)", "--write-level one"),
+        ("old.yaml", "(--rate)", "--rate 10/s"),
+        ("old.yaml", "(--reads)", "--reads 0.9"),
+        ("old.yaml", "(--value-size)", "--value-size 2kB"),
+        ("old.yaml", "(--round-trip)", "--round-trip 1ms"),
+        ("old.yaml", "--set clients.app.keys=", "--set clients.app.keys=50"),
+        ("old.yaml", limit, limit),
+        ("old.yaml", "(nodetool tablehistograms)", "tablehistograms.txt"),
+        ("old.yaml", "nodetool ring", "ring.txt"),
+        ("status.txt", "(--remote-round-trip)", "--remote-round-trip 20ms"),
+        (
+            "tablehistograms.txt",
+            "--set cluster.storage.read=",
+            "--set cluster.storage.read=1ms --set cluster.storage.write=1ms",
+        ),
+    ] {
+        let before = by_file.entry(file).or_insert_with(|| assumptions(file));
+        assert!(before.contains(advice), "{advice}: {before}");
+        let after = assumptions(&format!("{file} {remedy}"));
+        assert!(!after.contains(advice), "{advice}: {after}");
+    }
+}
+
+#[test]
+fn the_closing_run_takes_steps_for_nodes_that_are_down_or_joining() {
+    let folder = cluster_files();
+    let screen = folder.screen(&format!("import status.txt --rate 50/s {SHORT}"), 0);
+    assert_line(&screen, &["n3:", "`crash`"]);
+    assert_line(&screen, &["n6:", "`join`"]);
+    let said = one_line(&screen);
+    let run = between(&said, "run it: dynamo-sim ", "\n");
+    folder.ok(run);
+    for step in [r#""crash":"n3""#, r#""join":"n6""#] {
+        folder.ok(&format!(r#"{run} --force --set script=[{{"at":"0s",{step}}}]"#));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_closing_fit_takes_the_imported_files() {
+    let folder = cluster_files();
+    let said = folder.exits(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
+    folder.ok(&format!("{} --budget 1", between(&said, "measured requests: dynamo-sim ", "\n")));
+}

@@ -1,0 +1,42 @@
+//! What `nines` advises, and the messages that point to it.
+
+use crate::common::advice::invoke;
+
+const DISKS: &str = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}}"#;
+
+#[test]
+fn a_named_field_ends_the_doubt_about_a_risk() {
+    let outages = r#"failures.machine={"mtbf":"30d","back_after":"1h"} cluster.replication.quorum=strict
+        cluster.hints=off cluster.anti_entropy.every=never"#;
+    let refill = "failures.disk.repair=anti_entropy cluster.anti_entropy.every=never";
+    for (cause, advice, remedy) in [
+        (
+            "cluster.membership.gossip_every=never",
+            "`cluster.membership.gossip_every`",
+            "cluster.membership.gossip_every=1s",
+        ),
+        (refill, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1min"),
+        (outages, "`cluster.hints`", r#"cluster.hints={"holder":"coordinator"}"#),
+        (outages, "`cluster.anti_entropy.every`", "cluster.anti_entropy.every=1h"),
+        ("cluster.nodes=17 n=17", "use fewer copies", "n=3"),
+    ] {
+        invoke("nines x.json", &format!("{DISKS} {cause}")).must_say(advice);
+        invoke("nines x.json", &format!("{DISKS} {cause} {remedy}")).must_pass().must_not_say(advice);
+    }
+}
+
+#[test]
+fn a_larger_budget_gives_enough_episodes() {
+    let two_copies = format!("{DISKS} n=2 cluster.nodes=3");
+    invoke("nines x.json --budget 10", &two_copies).must_say("a larger --budget");
+    invoke("nines x.json --budget 500", &two_copies).must_pass();
+}
+
+#[test]
+fn nines_stores_the_risks_of_a_scenario_without_a_duration() {
+    let idle = format!("{DISKS} clients=null duration=null");
+    invoke("validate x.json", &idle).must_say("`dynamo-sim nines` computes");
+    invoke("run x.json", &idle).must_say("`dynamo-sim nines` stores");
+    let nines = invoke("nines x.json -o out", &idle);
+    assert!(nines.must_pass().must_not_say("`duration`").folder.join("out/nines.json").exists());
+}

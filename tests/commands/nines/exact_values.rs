@@ -1,0 +1,216 @@
+//! `nines` beside exact values and published ones. These cases also make `results/reference/nines.md`.
+
+use std::fmt::Write;
+
+use dynamo_sim::kernel::math;
+use dynamo_sim::measure::models::cut_sets::ln_survival_probability;
+use dynamo_sim::{Nines, Scenario};
+use serde_json::{Value as Json, json};
+
+use crate::common::{assert_golden, read};
+
+/// A scenario, and for some numbers of `nines.json` their known values.
+struct Case {
+    about: &'static str,
+    scenario: Scenario,
+    tolerance: f64,
+    known: &'static [(&'static str, f64)],
+}
+
+/// A line of the page.
+struct Line {
+    about: &'static str,
+    number: &'static str,
+    known: f64,
+    ours: f64,
+    tolerance: f64,
+}
+
+fn fixture(name: &str) -> Scenario {
+    Scenario::from_text(&read(format!("tests/data/nines/{name}.json"))).unwrap()
+}
+
+fn of(cluster: &Json, failures: &Json) -> Scenario {
+    Scenario::from_text(&json!({ "version": 1, "cluster": cluster, "failures": failures }).to_string()).unwrap()
+}
+
+fn in_order(nodes: u32) -> Json {
+    json!({ "owners": (1..=nodes).map(|node| format!("n{node}")).collect::<Vec<_>>() })
+}
+
+/// Each follows from the mean waits by arithmetic, or by enumerating all states of the nodes and racks.
+fn exact() -> Vec<Case> {
+    let case = |about, scenario, tolerance, known| Case { about, scenario, tolerance, known };
+    let racks = json!({ "machine": { "mtbf": "3139h", "back_after": "15min" }, "rack": { "mtbf": "89352h", "back_after": "1h" } });
+    let neighbours: Json =
+        (0..12).map(|at| json!({ "name": format!("n{}", at + 1), "rack": format!("r{}", at / 4 + 1) })).collect();
+    let neighbours = json!({ "nodes": neighbours, "ring": in_order(12), "placement": { "spread": "nodes" } });
+    let burst = json!({ "burst": { "afr": 1, "share": 0.01, "replaced_after": "1h" } });
+    vec![
+        case(
+            "5 machines; one restart in 5,000 takes 30 days",
+            fixture("spare-part"),
+            0.03,
+            &[("get.no_quorum", 2.822e-8), ("get.outages", 8.49e-3)],
+        ),
+        case(
+            "4 disks; one replacement in 5,000 takes 90 days",
+            fixture("late-disk"),
+            0.1,
+            &[("loss.chance", 1.145e-11), ("loss.share", 2.862e-12), ("get.no_quorum", 5.72e-11)],
+        ),
+        case(
+            "2 nodes, 120 ms apart",
+            fixture("far-apart"),
+            0.1,
+            &[("loss.chance", 1.233e-6), ("get.no_quorum", 4.11e-5)],
+        ),
+        case(
+            "300 nodes that restart every 20 days",
+            fixture("many-restarts"),
+            0.1,
+            &[("loss.chance", 4.55e-6), ("loss.share", 1.518e-8), ("get.no_quorum", 1.150e-6), ("get.outages", 13.6)],
+        ),
+        case(
+            "12 nodes, a copy in each of 3 racks",
+            of(&json!({ "nodes": 12, "racks": 3, "ring": in_order(12) }), &racks),
+            0.03,
+            &[("get.no_quorum", 2.475e-8), ("get.outages", 0.01161)],
+        ),
+        case(
+            "the same with neighbours in one rack",
+            of(&neighbours, &racks),
+            0.03,
+            &[("get.no_quorum", 1.121e-5), ("get.outages", 0.3048)],
+        ),
+        case(
+            "48 nodes; a yearly burst destroys 1 % of the disks",
+            of(&json!({ "nodes": 48, "ring": in_order(48) }), &burst),
+            0.03,
+            &[("loss.per_year", 4.752e-5), ("loss.share", 1e-6)],
+        ),
+    ]
+}
+
+/// Lynch and Snyder 2018: 96 nodes in three racks, each with 307,200 MB that it receives at 125 MB/s, or in 2,457 s.
+fn of_lynch_and_snyder() -> Vec<Case> {
+    let cluster = |tokens: u32| json!({ "nodes": 96, "racks": 3, "ring": { "random_tokens": { "per_node": tokens } } });
+    let at_limit =
+        json!({ "disk": { "afr": 0.25, "replaced_after": "0s" }, "data": "9830400MB", "receiver_limit": "125MB/s" });
+    let fixed = json!({ "machine": { "afr": 0.25, "back_after": "2457s" } });
+    vec![
+        Case {
+            about: "Lynch and Snyder, 256 tokens",
+            scenario: of(&cluster(256), &at_limit),
+            tolerance: 0.03,
+            known: &[("get.outages", 0.0298)],
+        },
+        Case {
+            about: "their formula, 4 tokens",
+            scenario: of(&cluster(4), &fixed),
+            tolerance: 0.05,
+            known: &[("get.outages", 0.0067)],
+        },
+    ]
+}
+
+/// Cidon et al. 2013: 50 of 5,000 nodes die, and so each set of three with the chance C(50, 3) / C(5,000, 3).
+fn of_cidon(about: &'static str, copysets: f64, known: f64, tolerance: f64) -> Line {
+    let ours = -math::exp_m1(ln_survival_probability(copysets, 50.0 * 49.0 * 48.0 / (5_000.0 * 4_999.0 * 4_998.0)));
+    Line { about, number: "loss in a power outage", known, ours, tolerance }
+}
+
+fn number(nines: &Nines, name: &str) -> f64 {
+    let json: Json = serde_json::from_str(&nines.json()).unwrap();
+    let found = &json["settings"][0][name];
+    found["value"].as_f64().or(found.as_f64()).unwrap_or_else(|| panic!("{name}: {json}"))
+}
+
+fn lines(cases: Vec<Case>) -> Vec<Line> {
+    let of_case = |Case { about, scenario, tolerance, known }| {
+        let nines = scenario.nines().unwrap();
+        known.iter().map(move |&(name, known)| Line {
+            about,
+            number: name,
+            known,
+            ours: number(&nines, name),
+            tolerance,
+        })
+    };
+    cases.into_iter().flat_map(of_case).collect()
+}
+
+fn published() -> Vec<Line> {
+    // The paper cuts 0.157 % to 0.15 %.
+    let mut all = vec![of_cidon("Cidon et al., 1,666 copysets", 1_666.0, 0.0015, 0.05)];
+    all.push(of_cidon("Cidon et al., 8,333 copysets", 8_333.0, 0.0078, 0.01));
+    all.extend(lines(of_lynch_and_snyder()));
+    all
+}
+
+fn assert_near(lines: &[Line]) {
+    for Line { about, number, known, ours, tolerance } in lines {
+        assert!((ours / known - 1.0).abs() <= *tolerance, "{about}: {number} is {ours:e}, not {known:e}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn estimates_match_the_exact_values() {
+    assert_near(&lines(exact()));
+    let minutes = number(&fixture("far-apart").nines().unwrap(), "repair.time_ms") / 60e3;
+    assert!((360.0..365.0).contains(&minutes), "{minutes}");
+}
+
+/// A terabyte takes 10,000 s after the wait of 21,600 s. Round trips that kept their length in a pilot would double that.
+#[test]
+#[ignore = "slow"]
+fn network_delays_do_not_inflate_the_repair_time_of_large_data() {
+    let far = fixture("far-apart").set("failures.data", "1TB").unwrap().set("cluster.transfer.throttle", "100MB/s");
+    let seconds = number(&far.unwrap().nines().unwrap(), "repair.time_ms") / 1e3;
+    assert!((seconds / 31_600.0 - 1.0).abs() < 0.03, "{seconds}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn estimates_match_the_published_values() {
+    assert_near(&published());
+}
+
+/// With 256 tokens nearly all pairs of 48 nodes share a range: 0.2568 losses a year at N = 2.
+#[test]
+fn a_ring_in_which_all_node_pairs_share_a_range_matches_the_exact_loss_rate() {
+    let cluster = json!({ "nodes": 48, "ring": { "random_tokens": { "per_node": 256 } }, "replication": { "n": 2 } });
+    let nines = of(&cluster, &json!({ "disk": { "afr": 1, "replaced_after": "1h" } })).nines().unwrap();
+    assert!((number(&nines, "loss.per_year") / 0.2568 - 1.0).abs() < 0.03);
+}
+
+const PAGE: &str = "# Nines: exact, published and summed
+
+`scripts/reference.sh nines` writes this page from the cases in `tests/commands/nines/exact_values.rs`. [The method](../../docs/methods/nines.md)
+explains the numbers. Counts and chances are of one year.
+";
+
+const SOURCES: &str = "
+Cidon et al. 2013 let 50 of 5,000 nodes die. No ring has their copysets, so these rows test the
+formula of bursts alone. Lynch and Snyder 2018 have 96 nodes in three racks,
+an annual failure rate of 0.25 and a repair of 2,457 s. For 4 tokens they print 0.0035, from 7.5 neighbours of a node; their
+own formula gives 14.25, as a ring does.
+";
+
+#[test]
+#[ignore = "writes results/reference/nines.md"]
+fn reference_page_matches_the_estimates() {
+    let mut page = PAGE.to_string();
+    for (kind, lines) in [("published", published()), ("exact", lines(exact()))] {
+        assert_near(&lines);
+        write!(page, "\n## Beside {kind} values\n\n| case | number | {kind} | ours | ratio |\n|---|---|---|---|---|\n")
+            .unwrap();
+        for (at, Line { about, number, known, ours, .. }) in lines.iter().enumerate() {
+            let about = if at > 0 && lines[at - 1].about == *about { "" } else { about };
+            writeln!(page, "| {about} | {number} | {known:e} | {ours:.3e} | {:.2} |", ours / known).unwrap();
+        }
+        page += if kind == "published" { SOURCES } else { "" };
+    }
+    assert_golden("results/reference/nines.md", &page, "scripts/reference.sh nines");
+}

@@ -1,0 +1,175 @@
+//! Tables as files, and a scenario that holds all options of its figures.
+
+#![allow(clippy::disallowed_methods, reason = "tests start a shell, LaTeX and Poppler")]
+
+use serde_json::{Value as Json, json};
+
+use super::publication::tool;
+use super::trade_offs::{number, swept};
+use crate::common::{Folder, PROGRAM, folder, one_line, read};
+
+const LABELS: [&str; 3] = ["50% a_b & c\\d", "[x]*{y}$#|λ--", "=1+1"];
+
+/// With R = 1 a few reads are stale, and in most runs none.
+fn odd_labels() -> Json {
+    let points = LABELS.iter().zip(1..).map(|(label, r)| json!({ "label": label, "set": { "r": r } }));
+    json!({ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1, "quorum": "strict" } },
+        "network": { "within_region": { "exponential": { "mean": "1ms" } } },
+        "clients": [{ "name": "app", "rate": "400/s", "keys": 300 }],
+        "script": [{ "name": "slow", "at": "1s", "for": "500ms", "slow": { "nodes": "n1", "network": 5 } },
+            { "name": "down", "at": "1700ms", "for": "100ms", "crash": "n2" }],
+        "sweep": { "seeds": 6, "axes": [{ "name": "read_level", "points": Vec::from_iter(points) }] } })
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_table_has_the_numbers_of_the_screen() {
+    let folder = swept(&odd_labels());
+    folder.ok("plot out --kind table");
+    let (rows, summary) = (folder.table("figures/table.csv"), folder.json("out/summary.json"));
+    let columns: Vec<_> =
+        summary["columns"].as_array().expect("a list").iter().filter(|one| one["is_hidden"] != true).collect();
+    assert!(columns.len() > 3 && rows.len() == 3 && rows[0].len() == 2 + 3 * columns.len(), "{rows:?}");
+    for column in columns {
+        let (of, narrowed) = (column["of"].as_str().expect("a name"), column["narrowed"].as_str().unwrap_or(""));
+        let names = [
+            format!("{of} {narrowed}"),
+            format!("{of}_ms {narrowed}"),
+            format!("{of}_per_s"),
+            format!("harms.{of}.fraction {narrowed}"),
+        ];
+        let name = names.iter().map(|name| name.trim()).find(|name| rows[0].contains_key(*name)).expect(of);
+        for (row, cell) in rows.iter().zip(column["cells"].as_array().expect("a list")) {
+            // A time that has not ended is `inf` in CSV and `null` in JSON.
+            let own = row[name].parse::<f64>().ok().filter(|value| value.is_finite());
+            let stored = cell["value"].as_f64();
+            let agree = own.zip(stored).map_or(own == stored, |(own, stored)| (own - stored).abs() <= 1e-3 * stored);
+            assert!(agree, "{name}: {own:?} against {stored:?}");
+        }
+    }
+    let [low, stale, high] =
+        [".low", "", ".high"].map(|end| number(&rows[0], &format!("harms.stale_reads.fraction{end}")));
+    assert!(0.0 < low && low < stale && stale < high, "{rows:?}");
+    assert!(number(&rows[2], "harms.failed_operations.fraction in down") > 0.3, "R=3 needs all nodes: {rows:?}");
+    assert_eq!(rows[2]["read_level"], "'=1+1");
+    let markdown = folder.read("figures/table.md");
+    assert!(
+        markdown.contains("\n| 50% a\\_b \\& c\\\\d | ") && markdown.starts_with("| read\\_level | "),
+        "{markdown}"
+    );
+    let table = markdown.split_once("\n\n").expect("a caption follows").0;
+    assert!(folder.ok("sweep s.json -o again --format markdown").contains(table), "{table}");
+}
+
+#[test]
+#[ignore = "needs pdflatex with booktabs, and pdftotext of Poppler"]
+fn latex_compiles_the_tables_and_includes_a_figure() {
+    let folder = swept(&odd_labels());
+    folder.ok("plot out -o wide.tex");
+    folder.ok("plot out --y get.latency.mean --baseline read_level==1+1 --no-title -o bare.tex");
+    folder.ok("plot out --y put.latency.mean --kind bars --width 84mm -o bars.pdf");
+    folder.write(
+        "paper.tex",
+        r"\documentclass{article}\usepackage[T1]{fontenc}\usepackage{lmodern,booktabs,graphicx}
+          \begin{document}\noindent\input{bare.tex}\par\includegraphics{bars.pdf}\input{wide.tex}\end{document}",
+    );
+    let log = tool(&folder, "pdflatex", &["-interaction=nonstopmode", "-halt-on-error", "paper.tex"]);
+    assert!(!log.contains("Overfull") && !log.contains("Missing"), "{log}");
+    let page = tool(&folder, "pdftotext", &["-layout", "paper.pdf", "-"]);
+    let letters = page.replace(char::is_whitespace, "");
+    for label in LABELS {
+        assert!(letters.matches(&label.replace(' ', "")).count() >= 2, "{label}: {page}");
+    }
+    assert!(one_line(&page).contains("Mean latency of puts (ms)"), "{page}");
+}
+
+#[test]
+#[cfg_attr(not(unix), ignore = "needs a shell")]
+fn the_artifact_of_the_guide_has_six_figures_and_a_table_that_a_reviewer_redraws() {
+    let page = read("docs/artifact.md");
+    let blocks = page.split_once("<!-- file: hedging.json -->").expect("the recipe").1.split("```").skip(1);
+    let blocks: Vec<&str> = blocks.step_by(2).filter_map(|block| Some(block.split_once('\n')?.1)).collect();
+    let folder = folder(&[("hedging.json", &blocks[0].replace("\"seeds\": 8", "\"seeds\": 2"))]);
+    tool(&folder, "bash", &["-ec", &blocks[1].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    let files = folder.files("results/hedging/figures");
+    let names = files.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
+    assert_eq!(
+        names,
+        "cost.pdf fault.pdf gain.pdf knee.pdf numbers.csv numbers.md numbers.tex percentiles.pdf tail.pdf"
+    );
+    // 84 mm are 238.1 pt.
+    assert_eq!(files.values().filter(|file| String::from_utf8_lossy(file).contains("[0 0 238.1")).count(), 6);
+    let reviewer = crate::common::folder(&[]);
+    crate::common::copy(&folder.join("results/hedging/sweep"), &reviewer.join("results/hedging/sweep"));
+    tool(&reviewer, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    crate::common::assert_same_files(&files, &reviewer.files("redrawn"));
+}
+
+fn with_reference() -> Folder {
+    let mut scenario = odd_labels();
+    scenario["show"] = json!({ "figures": [{ "name": "tail", "y": "get.latency", "reference": { "file": "theory.csv" },
+        "format": "csv", "width": "84mm", "no_title": true }] });
+    folder(&[("s.json", &scenario.to_string()), ("theory.csv", "series,x,y\ntheory,1,10%\ntheory,9,90%\n")])
+}
+
+#[test]
+#[ignore = "slow"]
+fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
+    let folder = with_reference();
+    let ends = || {
+        folder.exits("plot out --figure tail", 0, &["tail: "]);
+        let rows = folder.table("figures/tail.csv");
+        rows.iter().filter(|row| row["series"] == "theory").map(|row| number(row, "x")).collect::<Vec<_>>()
+    };
+    folder.ok("sweep s.json -o out");
+    assert_eq!(ends(), [1.0, 9.0]);
+    folder.write("theory.csv", "series,x,y\ntheory,2,10%\ntheory,8,90%\n");
+    folder.exits("sweep s.json -o out", 0, &["18 runs were taken"]);
+    std::fs::remove_file(folder.join("theory.csv")).expect("it is there");
+    assert_eq!(ends(), [2.0, 8.0]);
+    folder.ok("replay out");
+    folder.ok("plot out --figure tail --width 5in -o wide/r.pdf");
+    assert!(String::from_utf8_lossy(&folder.files("wide")["r.pdf"]).contains("[0 0 360"));
+    folder.refused("validate s.json", 2, "show.figures.0.reference");
+}
+
+#[test]
+fn a_wrong_option_in_show_is_an_error_before_any_run() {
+    let folder = with_reference();
+    for (set, says) in [
+        ("width=84", "like 84mm"),
+        ("width=2mm", "from 50mm"),
+        ("format=latex", "figures.0.format"),
+        ("kind=pie", "figures.0.kind"),
+        ("baseline={\"read_level\":\"none\"}", "figures.0.baseline"),
+    ] {
+        let mut scenario = folder.json("s.json");
+        let (field, value) = set.split_once('=').expect("it has one");
+        scenario["show"]["figures"][0][field] =
+            if value.starts_with('{') { serde_json::from_str(value).expect("JSON") } else { json!(value) };
+        folder.write("wrong.json", scenario.to_string());
+        folder.refused("validate wrong.json", 2, says);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_ranking_prefers_reads_without_siblings_unless_it_is_told_otherwise() {
+    // Blind writes to one key leave siblings, and to a million keys hardly any.
+    let folder = folder(&[(
+        "s.json",
+        r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "dotted" }, "expect": ["ops.success > 50%"],
+        "clients": [{ "name": "app", "count": 8, "rate": "200/s", "keys": 1 }],
+        "sweep": { "seeds": 5, "axes": { "clients.app.keys": [1, 10000] } } }"#,
+    )]);
+    for (by, first) in [
+        ("siblings.share(1)", 1),
+        ("lowest siblings.share(1)", 0),
+        ("highest siblings.mean", 0),
+        ("clients.app.keys", 0),
+    ] {
+        let output = folder.command("sweep s.json -q -o out --force --by").arg(by).output().expect("it starts");
+        assert_eq!(folder.json("out/summary.json")["answer"]["settings"][0]["setting"], first, "{by}: {output:?}");
+        folder.ok("replay out");
+    }
+}

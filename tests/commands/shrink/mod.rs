@@ -1,0 +1,554 @@
+//! `shrink`: random faults and clients can be written as script steps without changing the run, and the shrunk scenario
+//! is small and still fails.
+
+#![allow(clippy::disallowed_methods, reason = "a test starts the program and looks at its files")]
+
+mod generated_tests;
+mod regression_test_keys;
+mod regression_tests;
+
+use std::path::Path;
+use std::process::Output;
+
+use dynamo_sim::campaign::shrink::record::{Recorder, Request};
+use dynamo_sim::campaign::shrink::{faults, requests, script};
+use dynamo_sim::cluster;
+use dynamo_sim::protocol::operation::Outcome;
+use dynamo_sim::scenario::build::{Built, run_config};
+use dynamo_sim::scenario::decode::{Decode, decoded};
+use dynamo_sim::scenario::load;
+use dynamo_sim::scenario::source::Memory;
+use dynamo_sim::scenario::spec::{Nodes, Seed, Spec};
+use dynamo_sim::workload::OpKind;
+use serde_json::{Value as Json, json};
+
+use crate::common::{self, Folder, copy_of, folder_with_scenario, one_line, run, status, text};
+
+fn build(spec: &Spec) -> Built {
+    let text = spec.to_string();
+    let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
+    let spec = &loaded.settings[0].spec;
+    run_config(spec, spec.seed.0, &loaded.files).unwrap_or_else(|errors| panic!("{errors:?}\n{text}"))
+}
+
+/// Digest and requests of a run.
+fn simulated(built: &Built) -> (u128, Recorder) {
+    let mut recorder = Recorder::default();
+    let end = cluster::run(&built.config, &mut [&mut recorder]);
+    (end.digest, recorder)
+}
+
+/// What a client saw of a request: when it left, what it was, its key, where it went, when and how it ended.
+type Seen = (u64, OpKind, String, Option<String>, Option<(u64, Outcome)>);
+
+fn seen(built: &Built, request: &Request) -> Seen {
+    let config = &built.config;
+    let via = request.via.map(|node| config.node_names[node.index()].clone());
+    let ended = request.ended.map(|(at, outcome)| (at.0, outcome));
+    (request.began_at.0, request.kind, config.keys.name(request.key), via, ended)
+}
+
+fn all_seen(built: &Built, recorder: &Recorder) -> Vec<Seen> {
+    let mut all: Vec<Seen> = recorder.requests.iter().map(|request| seen(built, request)).collect();
+    all.sort();
+    all
+}
+
+const CLASSES: [&str; 9] = ["crash", "pause", "slow", "cut", "link", "skew", "wipe", "join", "leave"];
+
+fn spec(tree: &Json) -> Spec {
+    decoded(tree).expect("it is a scenario")
+}
+
+/// A scenario under faults of these classes.
+fn under_chaos(seed: u64, on: &[&str], shape: &str) -> Spec {
+    let mut chaos = json!({ "from": "1s", "present": 1, "down_at_once": 2 });
+    for class in CLASSES {
+        let every = json!({ "exponential": { "mean": "1500ms" } });
+        let lasts = json!({ "uniform": { "min": "200ms", "max": "2s" } });
+        chaos[class] = match class {
+            _ if !on.contains(&class) => json!("off"),
+            "wipe" => json!({ "every": every, "fraction": 0.5 }),
+            "join" | "leave" => json!({ "every": { "exponential": { "mean": "4s" } } }),
+            "crash" => json!({ "every": every, "for": lasts, "disk": { "kept": 1, "tail_lost": 1, "lost": 1 } }),
+            "cut" => {
+                let others = ["halves", "isolate", "one_way", "bridge", "majorities_ring"];
+                let weight = |name: &&str| (name.to_string(), json!(u8::from(*name == shape || shape == "any")));
+                let mut weights: serde_json::Map<String, Json> = others.iter().map(weight).collect();
+                if shape == "any" {
+                    weights.insert("majorities_ring".into(), json!(0));
+                }
+                json!({ "every": every, "for": lasts, "shapes": weights, "among": ["all", "clients"] })
+            }
+            "link" => {
+                json!({ "every": every, "for": lasts, "slower": 2, "extra": { "exponential": { "mean": "1ms" } } })
+            }
+            _ => json!({ "every": every, "for": lasts }),
+        };
+    }
+    if shape == "majorities_ring" {
+        chaos["cut"]["among"] = json!("all");
+    }
+    spec(&json!({
+        "version": 1, "seed": seed, "duration": "8s", "settle": "2s",
+        "cluster": { "nodes": 6, "spares": 2, "versioning": "dotted", "storage": { "read": "1ms", "write": { "exponential": { "mean": "2ms" } } },
+            "anti_entropy": { "every": "2s" }, "hints": { "scan_every": "1s" } },
+        "clients": [ { "name": "users", "count": 3, "arrival": { "closed": { "think": { "exponential": { "mean": "50ms" } } } },
+            "keys": { "uniform": { "count": 12 } }, "mix": { "get": 0.5, "update": 0.5 } } ],
+        "script": [ { "at": "3s", "client": "ann", "get": { "key": "k1" } } ],
+        "chaos": chaos
+    }))
+}
+
+#[test]
+fn random_faults_written_as_script_steps_give_the_same_run() {
+    let mut steps_seen = 0;
+    let mut compare = |spec: &Spec, what: &str| {
+        let built = build(spec);
+        let written = faults::without_chaos(spec, &built);
+        assert!(written.chaos.is_none());
+        let rebuilt = build(&written);
+        let mut windows = rebuilt.config.windows.clone();
+        // Only a script is followed by a recovery under load.
+        windows.retain(|window| window.name != "recovery" || built.config.windows.contains(window));
+        assert_eq!(windows, built.config.windows, "{what}: drawn faults are no windows");
+        assert_eq!(simulated(&built).0, simulated(&rebuilt).0, "{what}: {written}");
+        steps_seen += rebuilt.config.steps.len() - 1;
+    };
+    for seed in 1..=2 {
+        for class in CLASSES {
+            compare(&under_chaos(seed, &[class], "any"), &format!("{class}, seed {seed}"));
+        }
+        compare(&under_chaos(seed, &CLASSES, "any"), &format!("all classes, seed {seed}"));
+    }
+    for shape in ["halves", "isolate", "one_way", "bridge"] {
+        compare(&under_chaos(1, &["cut", "crash", "wipe"], shape), shape);
+    }
+    assert!(steps_seen > 100, "{steps_seen} faults were written");
+}
+
+#[test]
+fn a_majorities_ring_partition_written_as_several_cuts_gives_the_same_responses() {
+    for seed in 1..=3 {
+        let tree = under_chaos(seed, &["cut", "crash", "slow"], "majorities_ring");
+        let built = build(&tree);
+        let written = faults::without_chaos(&tree, &built);
+        let rebuilt = build(&written);
+        assert!(rebuilt.config.steps.len() > built.config.steps.len(), "one cut became several");
+        assert_eq!(all_seen(&built, &simulated(&built).1), all_seen(&rebuilt, &simulated(&rebuilt).1), "seed {seed}");
+    }
+}
+
+/// A scenario with these fields of its one group, under a crash and a lossy link.
+fn with_group(group: &Json) -> Spec {
+    let mut users = json!({ "name": "users", "count": 3, "keys": { "uniform": { "count": 10 } } });
+    for (name, value) in group.as_object().expect("it has fields") {
+        users[name] = value.clone();
+    }
+    spec(&json!({
+        "version": 1, "seed": 5, "duration": "5s", "settle": "1s",
+        "cluster": { "nodes": 6, "storage": { "read": { "exponential": { "mean": "1ms" } }, "write": { "exponential": { "mean": "3ms" } } },
+            "read_repair": { "chance": 0.5 } },
+        "network": { "loss": 0.01 },
+        "clients": [ users ],
+        "script": [
+            { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } },
+            { "at": "2s", "for": "1s", "link": { "between": ["n3", ["n1", "n4"]], "loss": 0.3, "slower": 5 } },
+            { "at": "2500ms", "client": "ann", "update": { "key": "k3", "add": "x" } },
+            { "at": "3s", "for": "500ms", "cut": { "between": ["n5", "client:users"] } }
+        ]
+    }))
+}
+
+/// Asserts that the clients' operations have the same results when a script issues them instead.
+fn compare_written_clients(spec: &Spec, what: &str) -> Vec<Seen> {
+    let built = build(spec);
+    let (_, recorder) = simulated(&built);
+    let written = requests::without_clients(spec, &built, &recorder).expect("the clients can be written");
+    assert!(written.clients.is_empty());
+    let rebuilt = build(&written);
+    let (one, other) = (all_seen(&built, &recorder), all_seen(&rebuilt, &simulated(&rebuilt).1));
+    assert!(one.len() > 50, "{what}: {} requests", one.len());
+    assert_eq!(one.len(), other.len(), "{what}");
+    for (one, other) in one.iter().zip(&other) {
+        assert_eq!(one, other, "{what}");
+    }
+    one
+}
+
+#[test]
+#[ignore = "slow"]
+fn client_operations_written_as_script_steps_get_the_same_responses() {
+    let closed = json!({ "closed": { "think": { "exponential": { "mean": "60ms" } } } });
+    let open = json!({ "open": { "rate": "60/s" } });
+    let everything = json!({ "get": 1, "update": 1, "put": 1, "delete": 0.5, "write_then_read": 0.5 });
+    for arrival in [&closed, &open] {
+        for data in [json!("blob"), json!({ "set": { "merge": "union" } }), json!("counter")] {
+            let group = json!({ "arrival": arrival, "data": data, "mix": everything, "read_after": { "uniform": { "min": "1ms", "max": "9ms" } } });
+            let seen = compare_written_clients(&with_group(&group), &group.to_string());
+            assert!(
+                seen.iter().any(|(.., ended)| ended.is_some_and(|(_, outcome)| outcome != Outcome::Ok)),
+                "faults bit"
+            );
+        }
+    }
+    let group = json!({ "arrival": open, "r": 1, "w": 3, "quorum": "strict", "timeout": "80ms", "context": "none",
+        "routing": { "ring_aware": {} }, "mix": { "get": 1, "put": 1, "remove": 1 }, "data": { "set": { "merge": "or_set" } } });
+    compare_written_clients(&with_group(&group), "a quorum and a timeout of their own");
+}
+
+#[test]
+fn regional_clients_written_as_script_steps_keep_their_routes_and_partitions() {
+    let tree = json!({
+        "version": 1, "seed": 2, "duration": "4s",
+        "cluster": { "nodes": 6, "regions": ["east", "west"] },
+        "network": { "between_regions": { "normal": { "mean": "40ms", "sd": "5ms" } } },
+        "clients": [
+            { "name": "near", "count": 4, "arrival": { "closed": { "think": "50ms" } } },
+            { "name": "far", "location": "region:west", "arrival": { "closed": { "think": "50ms" } },
+              "routing": { "load_balancer": { "among": "region:east" } } }
+        ],
+        "script": [ { "at": "1s", "for": "1s", "cut": { "between": ["region:east", "region:west"] } } ]
+    });
+    compare_written_clients(&spec(&tree), "two regions");
+}
+
+#[test]
+fn client_driven_coordination_is_not_converted_to_script_steps() {
+    let tree =
+        with_group(&json!({ "arrival": { "closed": {} }, "operations": 20, "routing": { "client_driven": {} } }));
+    let built = build(&tree);
+    assert!(requests::without_clients(&tree, &built, &simulated(&built).1).is_none());
+}
+
+fn said(output: &Output) -> String {
+    text(&output.stderr)
+}
+
+fn folder(name: &str, tree: &Json) -> Folder {
+    common::folder(&[(name, &tree.to_string())])
+}
+
+fn read(path: &Path) -> Spec {
+    let text = common::read(path);
+    let read = spec(&serde_json::from_str(&text).expect("it is JSON"));
+    assert_eq!(text, read.to_string(), "it is written as scenarios are");
+    read
+}
+
+/// Reads go stale under a sloppy quorum when replicas are cut off, among much else that happens.
+fn stale() -> Json {
+    json!({
+        "version": 1, "duration": "12s", "settle": "2s",
+        "cluster": { "nodes": 7, "racks": 3, "versioning": "dotted", "hints": { "scan_every": "2s" } },
+        "clients": [ { "name": "users", "count": 3, "operations": 60, "arrival": { "closed": { "think": { "exponential": { "mean": "100ms" } } } },
+            "keys": { "uniform": { "count": 8 } }, "data": "set", "mix": { "get": 0.5, "update": 0.5 } } ],
+        "chaos": { "from": "1s", "to": "11s", "present": 1, "down_at_once": 2, "cut": { "every": { "exponential": { "mean": "2s" } } } },
+        "expect": [ { "metric": "get.count", "at_least": 1 }, { "metric": "stale.reads", "at_most": 0, "window": "all" } ],
+        "sweep": { "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] }
+    })
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
+    let directory = folder("stale.json", &stale());
+    let path = directory.path();
+    let shrink = |jobs: &str, out: &str| {
+        run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "300"], path)
+    };
+    let one = shrink("1", "one.json");
+    assert_eq!(status(&one), 0, "{}", said(&one));
+    assert!(said(&one).contains("stale.reads") && said(&one).contains("is still violated"), "{}", said(&one));
+    let tree = read(&path.join("one.json"));
+    let (operations, faults) = script::counts(&tree);
+    let built = build(&tree);
+    let nodes = built.config.node_names.len();
+    let text = std::fs::read_to_string(path.join("one.json")).expect("it is there");
+    assert!(
+        nodes <= 6 && operations <= 10 && faults <= 4,
+        "{nodes} nodes, {operations} operations, {faults} faults\n{text}"
+    );
+    assert!(tree.clients.is_empty() && tree.chaos.is_none() && tree.sweep.axes.is_empty(), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
+    // The file alone proves the failure, with its own seed.
+    let output = run(&["run", "one.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
+    let validate = run(&["validate", "one.json"], path);
+    assert_eq!(status(&validate), 0, "{}", said(&validate));
+    // How many are tried together does not matter.
+    let three = shrink("3", "three.json");
+    assert_eq!(status(&three), 0, "{}", said(&three));
+    assert_eq!(text, std::fs::read_to_string(path.join("three.json")).expect("it is there"));
+    assert_eq!(said(&one).replace("one.", "x."), said(&three).replace("three.", "x."));
+    let picture = std::fs::read_to_string(path.join("one.svg")).expect("its diagram is there");
+    assert!(picture.starts_with("<svg") && said(&one).contains("its diagram is one.svg"), "{}", said(&one));
+    // A file that is there stays as it is.
+    let again = shrink("1", "one.json");
+    assert_eq!(status(&again), 4, "{}", said(&again));
+    assert!(said(&again).contains("--force"), "{}", said(&again));
+    assert_eq!(text, std::fs::read_to_string(path.join("one.json")).expect("it is there"));
+    let left: Vec<_> =
+        std::fs::read_dir(path).expect("it can be read").map(|entry| entry.expect("an entry").file_name()).collect();
+    assert!(left.iter().all(|name| !name.to_string_lossy().ends_with(".partial")), "{left:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_violated_latency_bound_shrinks_to_one_operation_and_one_fault() {
+    let tree = json!({
+        "version": 1, "duration": "3s", "cluster": { "nodes": 5 },
+        "clients": [ { "name": "users", "arrival": { "closed": { "think": "50ms" } } } ],
+        "script": [ { "at": "1s", "for": "500ms", "pause": { "nodes": "n2" } } ],
+        "expect": [ { "metric": "get.latency.max", "at_most": "5ms" } ]
+    });
+    let directory = folder("slow.json", &tree);
+    let output = run(&["shrink", "slow.json", "-o", "out.json", "--budget", "100"], directory.path());
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    let shrunk = read(&directory.path().join("out.json"));
+    assert_eq!(script::counts(&shrunk), (1, 1), "{shrunk}");
+    let output = run(&["run", "out.json", "-q"], directory.path());
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
+}
+
+#[test]
+#[ignore = "slow"]
+fn shrinking_preserves_the_violated_property() {
+    let directory = folder("stale.json", &stale());
+    let path = directory.path();
+    let arguments =
+        ["shrink", "stale.json", "--seed", "3", "--where", "r=2", "--property", "regular", "--budget", "300"];
+    let output = run(&arguments, path);
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    let tree = read(&path.join("stale-3-regular.json"));
+    let text = tree.to_string();
+    assert_eq!(tree.expect.encode(), json!([{ "property": "regular", "must": "break" }]), "{text}");
+    assert!(tree.about.starts_with("Violates regular: "), "{text}");
+    let nodes = build(&tree).config.node_names.len();
+    let (operations, faults) = script::counts(&tree);
+    assert!(nodes <= 6 && operations <= 10 && faults <= 4, "{text}");
+    let output = run(&["run", "stale-3-regular.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
+    // With what would mend it the file says that it is mended.
+    let mended = ["run", "stale-3-regular.json", "-q", "-o", "mended", "--set", "script=[]", "--set", "duration=1s"];
+    assert_eq!(status(&run(&mended, path)), 3, "without operations nothing can be judged");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_violated_expectation_of_a_step_is_shrunk() {
+    let mut script = vec![
+        json!({ "name": "p1", "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } }),
+        json!({ "name": "loss", "at": "2s", "wipe": { "nodes": "B", "keys": ["K"] } }),
+        json!({ "at": "4s", "client": "ben", "get": { "key": "K", "via": "B", "reaches": ["B", "C"] }, "expect": { "values": ["v1"] } }),
+    ];
+    for number in 0..20 {
+        let (key, at) = (format!("other{}", number % 4), format!("{}ms", 1100 + 100 * number));
+        script.push(json!({ "at": at, "client": "zoe", "put": { "key": key, "value": "x" } }));
+    }
+    script.push(json!({ "name": "down", "at": "1500ms", "crash": { "nodes": "E" } }));
+    script.push(json!({ "name": "up", "at": "1700ms", "restart": { "nodes": "E" } }));
+    let tree = json!({
+        "version": 1,
+        "cluster": { "nodes": ["A", "B", "C", "D", "E"], "ring": { "owners": ["A", "B", "C", "D", "E"] },
+            "replication": { "quorum": "strict" }, "read_repair": "off", "anti_entropy": "off" },
+        "network": { "within_region": "1ms" },
+        "keys": { "K": { "first": "A", "value": "v0" } },
+        "script": script
+    });
+    let directory = folder("lost.json", &tree);
+    let path = directory.path();
+    let output = run(&["shrink", "lost.json"], path);
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    // A step without a name is known by its number.
+    let shrunk = read(&path.join("lost-1-step-2.json"));
+    let left = shrunk.to_string();
+    assert!(matches!(&shrunk.cluster.nodes, Nodes::List(nodes) if nodes.len() == 3), "{left}");
+    assert!(script::counts(&shrunk).0 <= 2 && script::counts(&shrunk).1 <= 1, "{left}");
+    let output = run(&["run", "lost-1-step-2.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{left}", said(&output));
+}
+
+#[test]
+#[ignore = "slow"]
+fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
+    let tree = json!({
+        "version": 1, "duration": "10s",
+        "cluster": { "nodes": 5, "replication": { "quorum": "strict" }, "coordination": { "timeout": "300ms" } },
+        "clients": [
+            { "name": "own", "count": 4, "arrival": { "open": { "rate": "40/s" } }, "routing": { "client_driven": {} } },
+            { "name": "others", "arrival": { "closed": { "think": "100ms" } } }
+        ],
+        "script": [ { "at": "2s", "for": "6s", "crash": { "nodes": ["n1", "n2", "n3"] } }, { "at": "3s", "for": "1s", "pause": { "nodes": "n4" } } ],
+        "expect": [ { "metric": "ops.success", "at_least": 1 } ]
+    });
+    let directory = folder("own.json", &tree);
+    let path = directory.path();
+    let output = run(&["shrink", "own.json", "-o", "out.json", "--budget", "300"], path);
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    let shrunk = read(&path.join("out.json"));
+    let output = run(&["run", "out.json", "-q"], path);
+    assert_eq!(status(&output), 0, "{}\n{shrunk}", said(&output));
+    assert!(script::counts(&shrunk).1 <= 1, "{shrunk}");
+}
+
+/// Shrinks a read that overtakes the session's own write, which takes unlucky delays. Returns the directory of `small.json`.
+fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
+    let tree = json!({
+        "version": 1, "duration": "2s", "cluster": cluster, "network": network,
+        "clients": [ { "name": "app", "arrival": { "closed": {} }, "operations": 200, "timeout": "20ms",
+            "keys": { "uniform": { "count": 2 } }, "mix": { "get": 1, "put": 1 } } ],
+        "expect": [ { "metric": "stale.reads", "equals": 0 } ]
+    });
+    let directory = folder("race.json", &tree);
+    let output = run(&["shrink", "race.json", "-o", "small.json"], directory.path());
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    directory
+}
+
+/// A part of the caveat that a shrunk file may not reproduce its failure in this build.
+const OTHER_BUILD: &str = "another build";
+
+/// Status and output of a run, in one line.
+fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
+    let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
+    (status(&output), one_line(&text(&output.stdout)))
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_race_is_shrunk_with_fixed_delays_and_fails_under_any_seed() {
+    let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 } });
+    let delay = json!({ "exponential": { "mean": "3ms" } });
+    for network in [json!({ "within_region": delay }), json!({ "within_region": "1ms", "loss": 0.15 })] {
+        let directory = shrunk_race(&cluster, &network);
+        let small = read(&directory.path().join("small.json"));
+        assert!(small.digest.is_none() && small.script.iter().all(|step| step.draws.is_none()), "{small}");
+        assert_eq!(small.to_string().matches("\"legs\"").count(), 1, "only the write needs any: {small}");
+        // Other seeds stand for a build that draws other numbers.
+        let (status, printed) = verdict("small.json", &["--seeds", "1000..1099"], directory.path());
+        assert_eq!(status, 0, "{small}\n{printed}");
+        let (status, printed) = verdict("small.json", &["--set", "cluster.replication.w=3"], directory.path());
+        assert!(status != 0 && !printed.contains(OTHER_BUILD), "{printed}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn shrinking_removes_a_whole_chain_of_irrelevant_operations() {
+    // The write reaches one replica, and the last read asks another. Each read between waits for the one before.
+    let first = json!({ "name": "s0", "client": "a", "at": "0s", "put": { "key": "k", "value": "v", "via": "n1", "reaches": ["n1"] } });
+    let read = |number: u32, key: &str| json!({ "name": format!("s{number}"), "client": "a", "after": format!("s{}", number - 1), "get": { "key": key, "via": "n2" } });
+    let script: Vec<Json> =
+        [first].into_iter().chain((1..=27).map(|number| read(number, "idle"))).chain([read(28, "k")]).collect();
+    let tree = json!({
+        "version": 1, "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } }, "script": script,
+        "expect": [ { "metric": "stale.reads", "equals": 0 } ]
+    });
+    let directory = folder("idle.json", &tree);
+    let output = run(&["shrink", "idle.json", "-o", "small.json"], directory.path());
+    assert_eq!(status(&output), 0, "{}", said(&output));
+    let small = self::read(&directory.path().join("small.json"));
+    assert_eq!(script::counts(&small), (2, 0), "{small}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
+    // A step cannot set how long a disk takes.
+    let storage = json!({ "write": { "exponential": { "mean": "5ms" } }, "workers": "unlimited" });
+    let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 }, "storage": storage });
+    let directory = shrunk_race(&cluster, &json!({ "within_region": "1ms" }));
+    let path = directory.path();
+    let small = read(&path.join("small.json"));
+    let digest = small.digest.unwrap_or_else(|| panic!("it depends on its seed: {small}"));
+    let (status, printed) = verdict("small.json", &[], path);
+    assert!(status == 0 && printed.contains(&digest.to_string()), "{small}\n{printed}");
+
+    // Another seed in the file stands for a build that draws other numbers.
+    let mut printed = (2..100).filter_map(|seed| {
+        std::fs::write(path.join("later.json"), Spec { seed: Seed(seed), ..small.clone() }.to_string())
+            .expect("writable");
+        Some(verdict("later.json", &[], path)).filter(|(status, _)| *status == 1)
+    });
+    let (_, printed) = printed.next().expect("some draws miss the failure");
+    assert!(printed.contains(OTHER_BUILD) && printed.contains(&digest.to_string()), "{printed}");
+}
+
+#[test]
+fn a_failing_step_mentions_another_build_if_the_recorded_digest_differs() {
+    let mut tree = json!({ "version": 1, "digest": "0".repeat(32), "cluster": { "nodes": 3 },
+        "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "values": ["v"] } } ] });
+    let blames_the_build = |tree: &Json, more: &[&str]| {
+        let (status, printed) = verdict("x.json", more, folder("x.json", tree).path());
+        assert_eq!(status, 1, "{printed}");
+        printed.contains(OTHER_BUILD)
+    };
+    assert!(blames_the_build(&tree, &[]));
+    assert!(!blames_the_build(&tree, &["--seed", "2"]) && !blames_the_build(&tree, &["--set", "cluster.nodes=4"]));
+    tree["digest"] = json!(format!("{:032x}", simulated(&build(&spec(&tree))).0));
+    assert!(!blames_the_build(&tree, &[]), "it is the same run");
+    tree["digest"] = json!("12");
+    let refused = run(&["validate", "x.json"], folder("x.json", &tree).path());
+    assert!(status(&refused) == 2 && said(&refused).contains("not a digest"), "{}", said(&refused));
+}
+
+#[test]
+fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
+    let mut tree: Json = serde_json::from_str(include_str!("../../data/compat/old-shrunk.json")).expect("it is JSON");
+    let doubts = |tree: &Json| {
+        let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
+        assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
+        printed.contains(OTHER_BUILD)
+    };
+    assert!(doubts(&tree));
+    tree["script"][0]["draws"] = Json::Null;
+    tree["script"][1]["at"] = json!("500ms");
+    assert!(doubts(&tree), "its delays are still drawn");
+    tree["network"]["within_region"] = json!("1ms");
+    assert!(!doubts(&tree));
+}
+
+#[test]
+fn bad_usage_is_refused() {
+    let held = json!({ "version": 1, "cluster": { "nodes": 3 },
+        "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "outcome": "ok" } } ],
+        "expect": [ { "metric": "get.count", "equals": 1 }, { "property": "minimal_movement", "must": "break" } ] });
+    let directory = folder("held.json", &held);
+    let refused = |arguments: &[&str], says: &str| {
+        let output = run(arguments, directory.path());
+        assert_eq!(status(&output), 2, "{arguments:?}: {}", said(&output));
+        assert!(said(&output).contains(says), "{arguments:?}: {}", said(&output));
+        assert!(output.stdout.is_empty());
+    };
+    refused(&["shrink", "held.json"], "nothing is violated");
+    refused(&["shrink", "held.json", "--property", "lists_are_distinct"], "lists_are_distinct is not violated");
+    refused(&["shrink", "held.json", "--property", "convergense"], "did you mean `convergence`?");
+    refused(&["shrink", "held.json", "--setting", "1"], "no setting 1");
+    refused(&["shrink", "missing.json"], "missing.json");
+    refused(&["shrink", "held.json", "--set", "cluster.nodes=0"], "no nodes");
+    let left = std::fs::read_dir(directory.path()).expect("it can be read").count();
+    assert_eq!(left, 1, "nothing was written");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_shrunk_scenario_has_no_fault_without_effect() {
+    let folder = folder_with_scenario("compare/regressions/gate");
+    folder.ok("shrink s.json --chaos --seed 1 --set cluster.replication.quorum=sloppy -o small.json");
+    folder.ok("replay small.json");
+    let small = folder.json("small.json");
+    for (at, _) in small["script"].as_array().unwrap().iter().enumerate().filter(|(_, step)| step["client"].is_null()) {
+        folder.exits(&format!("replay small.json --set script.{at}=null"), 1, &[]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_shrunk_violation_of_the_final_state_keeps_its_time_to_settle() {
+    let folder = copy_of(&["check"]);
+    folder.ok("shrink ci.json --chaos --seed 8 -o small.json");
+    assert_eq!(folder.json("small.json")["settle"], "60s");
+    // With anti-entropy, the violation that the file expects is gone.
+    folder.exits(r#"run small.json --set cluster.anti_entropy={"every":"3s"}"#, 1, &["expected a violation"]);
+}

@@ -1,0 +1,126 @@
+//! A regression test extends the user's file, and follows its cluster both ways.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::outcomes::exits;
+use crate::common::{Folder, copy_of, entries, folder};
+
+/// Runs a test with its base as it is, mended, and as it was.
+#[track_caller]
+fn is_red_green_red(folder: &Folder, test: &str, base: &str, (bug, fix): (&str, &str)) {
+    let buggy = folder.read(base);
+    assert!(buggy.contains(bug), "{buggy}");
+    for (text, status) in [(&buggy, 1), (&buggy.replace(bug, fix), 0), (&buggy, 1)] {
+        folder.write(base, text);
+        exits(folder, &format!("run {test} --force"), status, &[]);
+    }
+}
+
+fn has_control_steps(test: &Json) -> bool {
+    test["script"][0]["name"] == "control-1"
+}
+
+const LAST_WRITE_WINS: (&str, &str) = ("last_write_wins", "dotted");
+
+#[test]
+#[ignore = "slow"]
+fn a_shrunk_test_has_no_cluster_and_names_its_base_from_its_own_folder() {
+    let folder = copy_of(&["verdicts"]);
+    folder.write("tests/of/today/.keep", "");
+    exits(&folder, "shrink lww.json --test -o tests/of/today/lost.json", 0, &[]);
+    let test = folder.json("tests/of/today/lost.json");
+    assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../../../lww.json", null]));
+    assert!(has_control_steps(&test), "{test}");
+    is_red_green_red(&folder, "tests/of/today/lost.json", "lww.json", LAST_WRITE_WINS);
+    // A field of the test wins.
+    let mut mended = test;
+    mended["cluster"] = json!({ "versioning": "dotted" });
+    folder.write("tests/of/today/lost.json", mended.to_string());
+    exits(&folder, "run tests/of/today/lost.json --force", 0, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_test_of_a_store_follows_the_base_of_its_base() {
+    let folder = copy_of(&["verdicts/ci"]);
+    folder.write("cluster.json", folder.read("cluster-buggy.json"));
+    exits(&folder, "shrink scenarios/chaos.json --chaos --seed 10 --test -o test.json", 0, &[]);
+    is_red_green_red(&folder, "test.json", "cluster.json", (r#""flush": "10s""#, r#""flush": "before_ack""#));
+}
+
+#[test]
+fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
+    let folder = copy_of(&["verdicts"]);
+    let base = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "last_write_wins",
+      "storage": { "flush": "10s" } }, "clients": [ { "rate": "9/s", "mix": { "put": 1 } } ], "chaos": ["crash"], "expect": ["lost.writes = 0"] }"#;
+    folder.write("base.json", base);
+    folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
+    // The usual clients have updates, of which last write wins loses one.
+    exits(
+        &folder,
+        "check test.json --exhaustive --faults 1",
+        0,
+        &["late messages, crashes, power failures Not tried", "`chaos` of its base"],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_test_keeps_its_setting_and_its_overrides_and_says_so() {
+    let folder = copy_of(&["verdicts"]);
+    let swept = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
+    folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, swept));
+    let said = "the test sets cluster.nodes, cluster.replication.r itself";
+    exits(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[said]);
+    let test = folder.json("test.json");
+    assert_eq!(json!([test["version"], test["cluster"]]), json!([1, { "nodes": 4, "replication": { "r": 1 } }]));
+    is_red_green_red(&folder, "test.json", "lww.json", LAST_WRITE_WINS);
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_the_option_or_a_file_the_result_stands_alone() {
+    let folder = copy_of(&["verdicts"]);
+    exits(&folder, "run lww.json -o stored", 1, &[]);
+    for command in ["shrink lww.json", "shrink stored --test"] {
+        exits(&folder, &format!("{command} -o small.json --force"), 0, &[]);
+        let small = folder.json("small.json");
+        assert!(small["extends"].is_null() && small["cluster"].is_object(), "{command}: {small}");
+    }
+    exits(&folder, "check two.json --exhaustive --faults 0", 1, &[]);
+    assert!(folder.json("results/stories/two-stale-reads.json")["extends"].is_null());
+}
+
+#[test]
+fn a_test_never_replaces_its_base() {
+    let folder = copy_of(&["verdicts"]);
+    folder.write("own.json", r#"{ "extends": "lww.json" }"#);
+    for file in ["own.json", "./lww.json"] {
+        exits(&folder, &format!("shrink own.json --test --force -o {file}"), 2, &["the test extends this file"]);
+    }
+}
+
+#[test]
+fn a_story_becomes_a_test_that_follows_its_base() {
+    let folder = copy_of(&["verdicts"]);
+    let delays = r#""network": { "within_region": { "exponential": { "mean": "2ms" } } }, "chaos""#;
+    folder.write("two.json", folder.read("two.json").replace(r#""chaos""#, delays));
+    exits(&folder, "check two.json --exhaustive --faults 0 --test -o tests", 1, &["run tests/two-stale-reads.json"]);
+    let test = folder.json("tests/two-stale-reads.json");
+    assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../two.json", null]));
+    assert!(has_control_steps(&test), "{test}");
+    let quorums = (r#""r": 1, "w": 1"#, r#""r": 2, "w": 2, "quorum": "strict""#);
+    is_red_green_red(&folder, "tests/two-stale-reads.json", "two.json", quorums);
+}
+
+#[test]
+fn only_stories_that_fail_the_check_become_tests() {
+    let weak = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
+      "clients": [ { "rate": "9/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "all", "stale.reads = 0" ] }"#;
+    let folder = folder(&[("weak.json", weak)]);
+    exits(&folder, "check weak.json --exhaustive --faults 0 -o stories", 1, &[]);
+    exits(&folder, "check weak.json --exhaustive --faults 0 -o tests --test", 1, &[]);
+    assert!(entries(folder.join("stories")).len() > 1);
+    assert_eq!(entries(folder.join("tests")), [folder.join("tests/weak-stale-reads.json")]);
+    exits(&folder, "check weak.json --test", 2, &["--exhaustive"]);
+}

@@ -1,0 +1,364 @@
+//! `trace` and `replay` as their users meet them: what a line says, what filters leave, and when two processes differ.
+//!
+//! `UPDATE_GOLDEN=1 cargo test trace::` rewrites the golden trace; read it as a story before it is committed.
+
+#![allow(clippy::disallowed_types, reason = "a test measures how soon the program ends")]
+
+mod diagrams;
+mod exports;
+
+use std::io::{BufRead, BufReader, Write};
+use std::process::Stdio;
+
+use dynamo_sim::cluster;
+use dynamo_sim::report::trace::{Lines, Style, Trace, TraceFilter};
+use serde_json::Value as Json;
+
+use crate::common::{
+    Invocation, Process, assert_golden, config, config_of, has_all, load_file, program, root, run_in_root,
+    scenario_text, text, traced,
+};
+
+const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
+const CE3: &str = "scenarios/ce-3-sloppy-stale-after-ack.json";
+
+/// Three seconds of it are enough.
+const QUICKSTART: &[&str] = &[
+    "scenarios/quickstart.json",
+    "--set",
+    "duration=\"3s\"",
+    "--set",
+    "warmup=\"1s\"",
+    "--set",
+    "settle=\"1s\"",
+    "--set",
+    "script.split.at=\"2s\"",
+    "--set",
+    "script.split.for=\"500ms\"",
+];
+
+#[track_caller]
+fn refused(arguments: &[&str], says: &[&str]) {
+    let (status, out, said) = run_in_root(arguments);
+    assert_eq!((status, out.as_str()), (2, ""), "{said}");
+    for says in says {
+        assert!(said.contains(says), "{said:?} does not say {says:?}");
+    }
+}
+
+/// Lines that say something of a run apart from its frame: steps, faults, the end.
+fn told(trace: &str) -> Vec<&str> {
+    trace.lines().filter(|line| !["  fault ", "  script ", "  run "].iter().any(|who| line.contains(who))).collect()
+}
+
+#[test]
+fn the_trace_of_a_sloppy_quorum_stale_read_matches_its_golden_file() {
+    assert_golden("tests/golden/ce-3-trace.txt", &traced(&[CE3]), "UPDATE_GOLDEN=1 cargo test trace::");
+}
+
+#[test]
+fn trace_filters_select_the_events_of_one_operation_node_or_key() {
+    let all = traced(&[CE3]);
+    let of_one = traced(&[CE3, "--op", "g1"]);
+    assert_eq!(
+        told(&of_one).len(),
+        6,
+        "a get, the own answer, a request, its answer, the client's answer, the end:\n{of_one}"
+    );
+    assert!(told(&of_one).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{of_one}");
+    assert_eq!(traced(&[CE3, "--op", "bob#0"]), of_one, "the same operation by its client and number");
+
+    let of_node = traced(&[CE3, "--node", "E"]);
+    assert!(told(&of_node).len() > 5 && told(&of_node).iter().all(|line| line.contains('E')), "{of_node}");
+
+    let of_time = traced(&[CE3, "--from", "50ms", "--to", "54ms"]);
+    assert_eq!(of_time.lines().count(), 6, "{of_time}");
+    assert!(of_time.lines().last().is_some_and(|line| line.contains("STALE")), "{of_time}");
+
+    let operations = traced(&[CE3, "--kind", "operations"]);
+    assert_eq!(operations.lines().count(), 6, "three begin and three end:\n{operations}");
+    assert!(operations.contains("begins: put K"), "{operations}");
+
+    let more = traced(&[CE3, "--all"]);
+    assert!(more.contains("(received)") && !all.contains("(received)"), "{more}");
+
+    let of_key = traced(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
+    let is_frame = |event: &Json| event["kind"] == "faults";
+    let about: Vec<Json> = of_key.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+    assert!(about.iter().filter(|event| !is_frame(event)).count() > 10, "{of_key}");
+    for event in about.iter().filter(|event| !is_frame(event)) {
+        let keys = event["keys"].as_array();
+        assert!(event["key"] == "k7" || keys.is_some_and(|keys| keys.contains(&"k7".into())), "{event}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_session_of_a_group_can_be_followed() {
+    let followed = traced(&[QUICKSTART, &["--op", "shoppers/2#3"]].concat());
+    assert!(told(&followed).len() >= 4, "{followed}");
+    assert!(told(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
+    let split = traced(&[QUICKSTART, &["--kind", "messages"]].concat());
+    for says in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
+        assert!(split.contains(says), "nobody says {says:?}");
+    }
+}
+
+#[test]
+fn unknown_names_are_refused_with_the_nearest() {
+    refused(&["trace", CE3, "--node", "AA"], &["unknown node", "`A`"]);
+    refused(&["trace", CE3, "--key", "k"], &["unknown key", "K"]);
+    refused(&["trace", CE3, "--op", "g3"], &["unknown operation", "g"]);
+    refused(&["trace", CE3, "--op", "split"], &["unknown operation", "p1"]);
+    refused(&["trace", CE3, "--op", "bab#0"], &["unknown client", "`bob`"]);
+    refused(&["trace", CE3, "--from", "5s", "--to", "1s"], &["--from", "is after --to"]);
+    refused(&["trace", CE3, "--kind", "message"], &["`messages`"]);
+    refused(&["trace", CE3, "--from", "5"], &["needs a unit"]);
+    refused(&[&["trace"], QUICKSTART, &["--op", "shoppers/61#0"]].concat(), &["no such session", "1 to 60"]);
+    refused(&["replay", CE3, "--expect-digest", "12"], &["hexadecimal"]);
+}
+
+#[test]
+fn tracing_a_sweep_requires_selecting_one_setting() {
+    refused(&["trace", CE1], &["2 settings", "--setting 1", "w=three"]);
+    refused(&["trace", CE1, "--setting", "2"], &["no setting 2", "0 to 1"]);
+    refused(&["replay", CE1, "--where", "v=three"], &["unknown axis", "`w`"]);
+    refused(&["replay", CE1, "--where", "w=tree"], &["`three`"]);
+    let by_number = traced(&[CE1, "--setting", "1"]);
+    assert_eq!(traced(&[CE1, "--where", "w=three"]), by_number);
+    assert_ne!(traced(&[CE1, "--where", "w=two"]), by_number);
+    assert!(by_number.contains("(LOST: script)"), "{by_number}");
+}
+
+#[test]
+fn an_empty_trace_says_why_it_is_empty() {
+    let (status, out, said) =
+        run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0", "--set", "script.write=null"]);
+    assert_eq!((status, out.as_str()), (0, ""));
+    assert!(said.contains("nothing to animate"), "{said}");
+    let (status, out, said) = run_in_root(&["trace", CE3, "--kind", "repair"]);
+    assert_eq!((status, out.as_str()), (0, ""));
+    assert!(said.contains("nothing of that kind"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_line_of_a_json_trace_has_a_time_a_kind_an_event_and_a_text() {
+    for arguments in [&[CE3, "--all"][..], &[CE1, "--setting", "0"], QUICKSTART] {
+        let out = traced(&[arguments, &["--format", "json"]].concat());
+        let mut last = 0.0;
+        for line in out.lines() {
+            let event: Json = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+            let at = event["at_ms"].as_f64().unwrap_or_else(|| panic!("no time: {line}"));
+            assert!(at >= last, "time goes on: {line}");
+            last = at;
+            for name in ["kind", "event", "text"] {
+                assert!(event[name].is_string(), "no {name}: {line}");
+            }
+            let is_message = event["event"] == "sent" || event["event"] == "arrived";
+            for name in ["from", "leg"] {
+                assert_eq!(event[name].is_string(), is_message, "{line}");
+            }
+            assert!(event["to"].is_string() || !is_message, "{line}");
+        }
+        assert!(out.lines().count() > 10);
+    }
+    let out = traced(&[CE3, "--format", "json", "--op", "g1", "--kind", "operations"]);
+    let events: Vec<Json> = out.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+    assert_eq!((&events[0]["event"], &events[0]["client"]), (&Json::from("started"), &Json::from("bob")));
+    let end = &events[1];
+    assert_eq!((&end["missed"], &end["latency_ms"], &end["values"][0]), (&1.into(), &4.0.into(), &"v0".into()));
+}
+
+#[test]
+fn tracing_does_not_change_the_run() {
+    for (file, setting) in [(CE3, 0), (CE1, 1), ("scenarios/chaos.json", 0), ("scenarios/hint-exercise.json", 0)] {
+        let path = root().join(file);
+        let config = config_of(&load_file(&path, &[]), setting, 3);
+        for all in [false, true] {
+            let lines = Lines::default();
+            let asked = TraceFilter { all, ..TraceFilter::default() };
+            let mut trace = Trace::new(&config, &asked, Style::Text, &lines).expect("it asks for no name");
+            let watched = cluster::run(&config, &mut [&mut trace]);
+            assert!(lines.take().is_some(), "{file}: there is something to tell");
+            assert!(watched == cluster::run(&config, &mut []), "{file}: a trace cannot touch the run");
+        }
+    }
+}
+
+#[test]
+fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
+    let nap = |fault: &str| {
+        let text = format!(
+            r#"{{ "version": 1, "settle": "100ms", "cluster": {{ "nodes": ["A", "B", "C"], "ring": {{ "owners": ["A", "B", "C"] }} }},
+              "network": {{ "within_region": "1ms" }}, "keys": {{ "K": {{ "first": "A" }} }},
+              "script": [ {{ "name": "nap", "at": "0ms", "for": "20ms", "pause": {{ "nodes": "B" }} }}, {fault}
+                {{ "name": "w", "at": "1ms", "client": "z", "put": {{ "key": "K", "value": "v", "via": "A" }} }} ] }}"#
+        );
+        let config = config(&text, &[], 1);
+        let lines = Lines::default();
+        let mut trace = Trace::new(&config, &TraceFilter::default(), Style::Text, &lines).expect("it asks for no name");
+        cluster::run(&config, &mut [&mut trace]);
+        std::iter::from_fn(|| lines.take()).collect::<Vec<String>>().join("\n")
+    };
+    let paused = nap("");
+    let at = |says: &str| paused.find(says).unwrap_or_else(|| panic!("nobody says {says:?}:\n{paused}"));
+    let waits = at("3.000 ms  A -> B  w    write request K = v {A: 1}  (waits, B is paused)");
+    assert!(waits < at("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
+    let crashed = nap(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
+    assert!(crashed.contains("10.000 ms  A -> B  w     write request K = v {A: 1}  (LOST, B is down)"), "{crashed}");
+}
+
+#[test]
+fn a_run_is_replayed_and_its_digest_compared() {
+    let (status, out, said) = run_in_root(&["replay", CE3]);
+    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{said}");
+    let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
+    assert!(matches!(status, 0 | 3), "as a run of it: {said}");
+    let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);
+    assert_eq!(status, 0);
+    let (status, _, said) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
+    assert_eq!(status, 1);
+    assert!(said.contains(&digest), "{said}");
+    assert!(!root().join("results/ce-3").join("replay").exists());
+    assert!(traced(&[CE3]).contains(&digest), "a trace ends with the name of the run");
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_processes_simulate_the_same_run() {
+    let chaos = ["replay", "scenarios/chaos.json", "--seed", "3", "--verify"];
+    for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
+        let (status, out, said) = run_in_root(arguments);
+        assert_eq!(status, 0, "{out}{said}");
+        assert!(out.contains("the same run: digest ") && said.is_empty(), "{out}{said}");
+    }
+    let (status, _, said) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
+    assert_eq!(status, 1, "{said}");
+}
+
+#[test]
+fn the_first_event_that_differs_is_named() {
+    let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
+    let (status, out, said) = run_in_root(&arguments);
+    assert_eq!((status, said.as_str()), (1, ""), "{out}");
+    let lines: Vec<&str> = out.lines().collect();
+    assert_eq!(lines.len(), 5, "{out}");
+    assert!(has_all(lines[0], &["differ", "event"]), "{out}");
+    assert!(lines[1].starts_with("  here:  event ") && lines[3].starts_with("  there: event "), "{out}");
+    assert_ne!(lines[2], lines[4], "both say what they saw");
+}
+
+#[test]
+fn both_processes_get_a_scenario_from_standard_input() {
+    let scenario = std::fs::read(root().join(CE3)).expect("it is there");
+    let mut process = Process::start(program(&["replay", "-", "--verify"], root()).stdin(Stdio::piped()));
+    process.child.stdin.take().expect("it was asked for").write_all(&scenario).expect("it reads");
+    let output = process.output();
+    assert_eq!(output.status.code(), Some(0));
+    assert!(text(&output.stdout).contains("the same run"));
+}
+
+#[test]
+fn a_closed_pipe_ends_a_trace_without_an_error() {
+    for command in [&["trace"][..], &["replay", "--stream"]] {
+        // A run that went on for nobody would count as a hang.
+        let arguments = [command, &["scenarios/quickstart.json", "--set", "duration=\"12000s\""]].concat();
+        let mut process = Process::start(&mut program(&arguments, root()));
+        let mut reader = BufReader::new(process.child.stdout.take().expect("it was asked for"));
+        let mut line = String::new();
+        reader.read_line(&mut line).expect("it says something");
+        assert!(!line.is_empty());
+        drop(reader);
+        let output = process.output();
+        assert_eq!((output.status.code(), text(&output.stderr).as_str()), (Some(0), ""));
+    }
+}
+
+#[test]
+fn text_says_initial_value_while_json_and_csv_keep_first_value() {
+    let first_read = ["smallest", "--op", "users/1#0", "--to", "1s", "--format"];
+    let lines = traced(&[&first_read[..], &["json"]].concat());
+    let events = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("a line is JSON"));
+    let read = events.into_iter().find(|event| event.get("values").is_some()).expect("the operation reads");
+    assert!(read["text"].as_str().is_some_and(|text| text.contains(": initial value ")), "{read}");
+    assert_eq!(read["values"], serde_json::json!(["first value"]));
+    assert!(traced(&[&first_read[..], &["csv"]].concat()).contains("first value "));
+}
+
+#[test]
+fn a_trace_names_the_client_or_node_that_assigned_a_timestamp() {
+    let trace = |set| {
+        Invocation::of("trace x.json", &scenario_text("judge/two-plain-writes"), &["sweep=null", "expect=[]", set])
+    };
+    trace("cluster.versioning.last_write_wins.clock=client").must_say("by ann").must_say("by bob");
+    trace("cluster.versioning.last_write_wins.clock=node").must_say("by n1").must_not_say("by ann");
+}
+
+/// Clients of 20 keys meet stale reads, timeouts, hints and repairs.
+fn busy_trace() -> dynamo_sim::Trace {
+    let text = r#"{ "version": 2, "duration": "1s", "settle": "12s",
+        "cluster": { "nodes": 5, "replication": { "r": 1, "w": 1 } }, "network": { "loss": 0.05 },
+        "clients": [ { "count": 5, "rate": "300/s", "keys": 20, "mix": { "get": 1, "update": 1 } } ],
+        "script": [ { "at": "200ms", "for": "500ms", "crash": "n2" } ] }"#;
+    dynamo_sim::Scenario::from_text(text).unwrap().trace().unwrap()
+}
+
+#[test]
+fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
+    let lines_about_k3 = |trace: dynamo_sim::Trace| {
+        let lines = trace.background(true).export(dynamo_sim::TraceFormat::Json, &Default::default()).unwrap();
+        let lines = String::from_utf8(lines).unwrap();
+        lines.lines().filter(|line| line.contains(r#""key":"k3""#)).map(String::from).collect::<Vec<_>>()
+    };
+    let wanted = lines_about_k3(busy_trace());
+    assert!(wanted.len() > 100);
+    assert_eq!(lines_about_k3(busy_trace().keys(["k3"])), wanted);
+}
+
+#[test]
+fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
+    for (stale, failed, slowest) in [(true, false, 0), (false, true, 0), (false, false, 3)] {
+        let mut finds = dynamo_sim::Finds::default();
+        finds.stale = stale;
+        finds.failed = failed;
+        finds.slowest = slowest;
+        let wanted = busy_trace().keys((1..=20).map(|key| format!("k{key}"))).find(&finds).unwrap();
+        assert!(wanted.is_some(), "{finds:?}");
+        assert_eq!(busy_trace().find(&finds).unwrap(), wanted);
+    }
+}
+
+#[test]
+fn a_hedged_read_that_arrives_after_its_get_has_ended_is_still_a_read() {
+    let only_gets = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+        "network": { "within_region": { "exponential": { "mean": "5ms" } } },
+        "clients": [ { "count": 5, "rate": "500/s", "keys": 20, "mix": { "get": 1 }, "hedge": "8ms" } ] }"#;
+    let lines = dynamo_sim::Scenario::from_text(only_gets).unwrap().trace().unwrap().background(true).lines().unwrap();
+    assert!(lines.iter().any(|line| line.contains("answers itself")));
+    assert_eq!(lines.iter().find(|line| line.contains("counts its own copy")), None);
+}
+
+#[test]
+fn a_search_of_a_part_of_the_run_says_nothing_about_the_rest() {
+    let folder = crate::common::folder(&[]);
+    folder.exits("trace ce-3-sloppy-stale-after-ack --stale", 0, &["STALE"]);
+    folder.exits("trace ce-3-sloppy-stale-after-ack --stale --to 1ms", 0, &["no such operation", "chosen"]);
+}
+
+#[test]
+fn the_trace_of_a_lost_write_shows_each_destroyed_copy_and_then_the_loss() {
+    let scenario = r#"{ "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off" }, "script": [
+        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1" } },
+        { "at": "1s", "wipe": "n1" }, { "at": "2s", "wipe": ["n2", "n3"] } ] }"#;
+    let place = crate::common::folder(&[("s.json", scenario)]);
+    let mut losses = Vec::new();
+    for line in place.ok("trace s.json --lost --format json").lines() {
+        let line: serde_json::Value = serde_json::from_str(line).unwrap();
+        if line["event"] == "copy_lost" || line["event"] == "write_lost" {
+            losses.push(format!("{} {}", line["at_ms"].as_f64().unwrap(), line["node"].as_str().unwrap_or("all")));
+        }
+    }
+    assert_eq!(losses, ["1000 n1", "2000 n2", "2000 n3", "2000 all"]);
+    assert_eq!(place.ok("trace s.json --lost").matches("LOST").count(), 1);
+}

@@ -1,0 +1,44 @@
+//! Advice works: whoever does what a message says is rid of the complaint, and meets no new error or harm.
+
+use crate::common::{Folder, Invocation, folder};
+
+pub const SCENARIO: &str = r#"{ "version": 2, "duration": "2s", "settle": "1s",
+  "cluster": { "nodes": 5, "versioning": "dotted" },
+  "clients": [{ "name": "app", "count": 5, "rate": "200/s", "keys": 50, "mix": { "get": 1, "put": 1 } }] }"#;
+
+pub const CRASH: &str = r#"script=[{"at":"500ms","for":"1s","crash":"n2"}]"#;
+pub const STRICT: &str = "cluster.replication.quorum=strict";
+pub const REGIONS: &str = r#"cluster.regions=["us","eu"] cluster.nodes=6 network.between_regions=40ms"#;
+
+pub fn project() -> Folder {
+    folder(&[("x.json", SCENARIO)])
+}
+
+/// Runs a command beside the scenario. Blanks separate the overrides.
+pub fn invoke(command: &str, overrides: &str) -> Invocation {
+    Invocation::of(command, SCENARIO, &overrides.split_whitespace().collect::<Vec<_>>())
+}
+
+pub fn run(overrides: &str) -> Invocation {
+    invoke("run x.json --out out", overrides)
+}
+
+/// The text from the first `start` to the next `end`, or to its own end.
+#[track_caller]
+pub fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let Some((_, rest)) = text.split_once(start) else { panic!("no {start:?} in: {text}") };
+    rest.split(end).next().unwrap()
+}
+
+/// Asserts that the second run lacks the complaint of the first, and does no more harm.
+#[track_caller]
+pub fn assert_cured(complaint: &str, before: &Invocation, after: &Invocation) {
+    before.must_say(complaint);
+    after.must_pass().must_not_say(complaint);
+    assert!(after.metric("ops.success") >= before.metric("ops.success"), "{}", after.screen);
+    for harm in ["stale.reads", "lost.writes"] {
+        // A run without writes has no count of lost ones.
+        let count = |run: &Invocation| run.summary()["metrics"][harm].as_f64().unwrap_or(0.0);
+        assert!(count(after) <= count(before), "{harm}: {}", after.screen);
+    }
+}

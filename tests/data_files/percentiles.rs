@@ -1,0 +1,121 @@
+//! A distribution from the percentiles of a dashboard.
+
+use dynamo_sim::kernel::dist::Dist;
+use serde_json::{Value as Json, json};
+
+use crate::common::measurement_files;
+use crate::common::{Dice, config, run_text};
+
+fn file(read: Json) -> String {
+    let clients = json!([{ "rate": "100/s", "mix": { "get": 1, "put": 1 } }]);
+    json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "storage": { "read": read } }, "clients": clients })
+        .to_string()
+}
+
+fn dist(percentiles: Json) -> Dist {
+    config(&file(json!({ "percentiles": percentiles })), &[], 1).node.storage.read
+}
+
+fn dashboard() -> Json {
+    json!({ "p50": "0.8ms", "p99": "9ms", "p99.9": "35ms" })
+}
+
+#[test]
+fn a_million_draws_exceed_each_percentile_as_often_as_it_says() {
+    let sampler = dist(dashboard()).compile();
+    let mut dice = Dice::new(1);
+    let mut half = || dice.between(0, u32::MAX.into());
+    let draws: Vec<_> = (0..1_000_000).map(|_| sampler.sample(half() << 32 | half())).collect();
+    for (ns, share) in [(800_000, 0.5_f64), (9_000_000, 0.01), (35_000_000, 0.001)] {
+        let above = draws.iter().filter(|draw| **draw > ns).count() as f64 / 1e6;
+        assert!((above - share).abs() < 4.0 * (share * (1.0 - share) / 1e6).sqrt(), "{above} above {ns} ns");
+    }
+    assert_eq!(draws.iter().max(), Some(&70_000_000));
+}
+
+#[test]
+fn two_points_give_the_lognormal_through_them_as_far_as_min_and_max() {
+    for p99_ms in [1.01, 2.0, 11.0, 5_000.0] {
+        let ours = dist(json!({ "p50": "1ms", "p99": format!("{p99_ms}ms"), "min": "0.5ms", "max": "9s" }));
+        let lognormal = Dist::lognormal_by_p99(1e6, p99_ms * 1e6);
+        for fraction in (1..10_000).map(|step| f64::from(step) / 1e4) {
+            let ratio = ours.quantile(fraction) / lognormal.quantile(fraction).clamp(5e5, 9e9);
+            assert!((ratio - 1.0).abs() < 0.01, "{ratio} at {fraction} with a P99 of {p99_ms} ms");
+        }
+    }
+    let constant = dist(json!({ "p50": "1ms", "p99": "1ms" }));
+    assert_eq!([0.0, 1.0].map(|fraction| constant.quantile(fraction)), [1e6; 2]);
+}
+
+#[test]
+fn each_spelling_of_a_percentile_means_the_same_in_a_file_and_in_a_path() {
+    assert_eq!(dist(json!({ "P999": "35ms", "median": "800us", "p99.0": "9ms", "p100": "70ms" })), dist(dashboard()));
+    let text = file(json!({ "percentiles": dashboard() }));
+    for name in ["p99.9", "p999", "P99_9"] {
+        let path = format!("cluster.storage.read.percentiles.{name}");
+        assert_eq!(config(&text, &[(&path, "50ms")], 1).node.storage.read.quantile(0.999), 50e6);
+    }
+}
+
+#[test]
+fn percentiles_that_give_no_distribution_are_refused() {
+    let place = measurement_files();
+    for (percentiles, words) in [
+        (json!({ "p50": "1ms", "max": "2ms" }), "at least two"),
+        (json!({ "p95": "1ms", "p99": "2ms" }), "at or below P50"),
+        (json!({ "p50": "3ms", "p99": "2ms" }), "less than `p50`"),
+        (json!({ "p50": "1ms", "p99": "2ms", "max": "1ms" }), "less than `p99`"),
+        (json!({ "p50": "1ms", "p99": "2ms", "min": "2ms" }), "less than `min`"),
+        (json!({ "p50": "0ms", "p99": "2ms" }), "greater than 0"),
+        (json!({ "p50": "1ms", "p99.9": "2ms", "p999": "3ms" }), "twice"),
+        (json!({ "p50": "1ms", "p101": "2ms" }), "not a percentile"),
+        (json!({ "p0.5": "1ms", "p0.99": "2ms" }), "per cent"),
+        (json!({ "mean": "1ms", "p99": "2ms" }), "not a percentile"),
+    ] {
+        place.write("x.json", file(json!({ "percentiles": percentiles })));
+        place.refused("validate x.json", 2, words);
+    }
+}
+
+#[test]
+fn the_default_maximum_is_named_and_is_a_warning_where_it_cuts_p999() {
+    let run = |percentiles: Json| run_text(&file(json!({ "percentiles": percentiles })), &[]);
+    run(dashboard()).must_say("`max` is \"70ms\"").must_not_say("give `max`");
+    run(json!({ "p50": "1ms", "p90": "5ms" })).must_say("give `max`");
+}
+
+#[test]
+fn a_straight_line_to_a_far_maximum_gets_a_warning_without_a_median_too() {
+    let points = json!([[0, "1ms"], [0.95, "2ms"], [0.99, "8ms"], [1, "1s"]]);
+    run_text(&file(json!({ "quantiles": { "points": points } })), &[]).must_say("from P99 to P100");
+}
+
+/// `smooth.json` has the lognormal pieces, computed by another program.
+#[test]
+#[ignore = "slow"]
+fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
+    let place = measurement_files();
+    let screen = place.exits("validate sla.json", 0, &["straight line from P50 to P99"]);
+    let mut mine = place.json("mine.json");
+    for (access, rest) in ["read", "write"].into_iter().zip(screen.split("Write ").skip(1)) {
+        let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Json>();
+        mine["cluster"]["storage"][access] = values.next().unwrap().unwrap();
+    }
+    place.write("mine.json", mine.to_string());
+    let [ours, smooth] = ["sla", "smooth"].map(|name| {
+        assert!(!place.exits(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight"));
+        place.json(&format!("{name}/summary.json"))["metrics"]["get.latency.p99_ms"].as_f64().unwrap()
+    });
+    assert!((ours / smooth - 1.0).abs() < 0.03, "{ours} and {smooth}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn predict_fit_and_axes_take_percentiles() {
+    let place = measurement_files();
+    place.write("x.json", file(json!({ "percentiles": dashboard() })));
+    place.ok("predict x.json");
+    place.ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
+    assert!(!place.exits("validate fitted.json", 0, &[]).contains("straight"));
+    place.exits("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
+}

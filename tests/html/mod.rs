@@ -1,0 +1,9 @@
+//! Pages of results and of whole runs, looked at in a browser.
+
+#![allow(clippy::disallowed_types, reason = "tests share one sweep")]
+
+pub mod browser;
+mod labels;
+mod matches_terminal;
+mod playback;
+mod report;

@@ -1,0 +1,189 @@
+//! Bounds that any run obeys. Each is also reached, so that a cluster that does too little fails as well.
+
+use std::collections::BTreeMap;
+
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::kernel::ids::NodeId;
+use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim::measure::Scope;
+use dynamo_sim::network::Leg;
+use serde_json::{Value as Json, json};
+
+use super::generator::{Draws, cases, push};
+use super::{metric, run, run_watched};
+
+#[test]
+fn an_overloaded_node_serves_what_its_workers_can() {
+    for mut draws in cases(16) {
+        let (count, workers, service_ms) = (draws.number(4..=6), draws.number(1..=2), draws.number(80..=120));
+        let (workers_per, queues) = draws.one_of(&[("node", 1), ("partition", 2)]);
+        let scenario = json!({
+            "version": 1, "seed": draws.seed, "duration": "4s", "script": draws.faults(3),
+            "cluster": {
+                "nodes": draws.nodes(count), "ring": { "equal_partitions": { "per_node": 2, "assignment": "striped" } },
+                "placement": { "by_capacity": false, "spread": draws.one_of(&["nodes", "partitions"]) },
+                "replication": { "r": 3, "quorum": "strict" }, "read_repair": "off", "anti_entropy": "off",
+                "storage": { "read": format!("{service_ms}ms"), "workers": workers, "workers_per": workers_per,
+                    "queue": draws.choice(json!([{}, { "limit": 20 }, { "expire_after": "500ms" }])) }
+            },
+            "clients": [{ "name": "app", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } }]
+        });
+        let run = run(&scenario, &[]);
+        for node in (0..count).map(NodeId) {
+            let capacity = scenario["cluster"]["nodes"][node.index()]["capacity"].as_f64().unwrap();
+            let most = f64::from(workers * queues) * capacity * 4_000.0 / f64::from(service_ms);
+            let served = run.stats(&Scope { nodes: Some(vec![node]), ..Scope::default() }).reads as f64;
+            // Faults touch the first three nodes.
+            let least = if node.0 < 3 { 0.0 } else { 0.9 * most };
+            assert!((least..=most).contains(&served), "node {node} served {served} of {most}\n{scenario}");
+        }
+    }
+}
+
+/// Five to seven nodes with 1,000 keys of 1 kB, a spare, and next to no load.
+fn idle_cluster(draws: &mut Draws) -> Json {
+    let mut nodes = json!([{ "name": "n", "count": draws.number(5..=7) }]);
+    push(&mut nodes, json!({ "name": "new", "member": false }));
+    json!({
+        "version": 1, "seed": draws.seed, "duration": "100s",
+        "cluster": { "nodes": nodes, "anti_entropy": "off" },
+        "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/h" } }, "mix": { "get": 1 } }],
+        "script": [{ "at": "1s", "join": { "node": "new", "via": "n3" } }]
+    })
+}
+
+#[test]
+fn joins_and_leaves_without_faults_cause_no_false_suspicion() {
+    for mut draws in cases(4) {
+        let mut scenario = idle_cluster(&mut draws);
+        let detectors = json!(["phi", { "phi": { "heartbeats": "gossiped" } }, "ping", "gossiped"]);
+        scenario["cluster"]["detector"] = detectors[draws.seed as usize % 4].clone();
+        scenario["script"][0]["at"] = draws.ms(30_000..=60_000).into();
+        push(&mut scenario["script"], json!({ "at": draws.ms(0..=60_000), "leave": { "node": "n4" } }));
+        assert_eq!(metric(&run(&scenario, &[]), "detection.false_positive"), 0.0, "{scenario}");
+    }
+}
+
+/// The second and the size of each message of a leg that carries values, by the node at one of its ends.
+struct Traffic {
+    leg: Leg,
+    by_receiver: bool,
+    batches: BTreeMap<Option<NodeId>, Vec<(f64, f64)>>,
+}
+
+impl Observer for Traffic {
+    fn interest(&self) -> Interest {
+        Interest { messages: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        if let Observation::Sent { header, message, .. } = observation
+            && header.leg == self.leg
+            && message.bytes() > 1_000
+        {
+            let end = if self.by_receiver { header.to } else { header.from };
+            self.batches.entry(end.as_node()).or_default().push((now.0 as f64 / 1e9, message.bytes() as f64));
+        }
+    }
+}
+
+impl Traffic {
+    /// In no interval is a node more than `burst` batches ahead of the rate, and some node has half the rate for a while.
+    fn assert_throttled(mut self, scenario: &Json, rate: f64, burst: f64) {
+        run_watched(scenario, &[], vec![&mut self]);
+        let mut is_reached = false;
+        for (node, batches) in &self.batches {
+            let allowance = burst * batches.iter().map(|&(_, bytes)| bytes).fold(0.0, f64::max);
+            for (first, (from, _)) in batches.iter().enumerate() {
+                let mut sum = 0.0;
+                for (to, bytes) in &batches[first..] {
+                    sum += bytes;
+                    assert!(
+                        sum <= rate * (to - from) + allowance,
+                        "{node:?}: {sum} B from {from} to {to} s\n{scenario}"
+                    );
+                    is_reached |= sum > allowance && sum - bytes > 0.5 * rate * (to - from);
+                }
+            }
+        }
+        assert!(is_reached, "the throttle is not what limits\n{scenario}");
+    }
+}
+
+#[test]
+fn all_streams_of_a_node_share_its_throttle() {
+    for mut draws in cases(12) {
+        let (mut scenario, rate) = (idle_cluster(&mut draws), draws.number(10_000..=40_000));
+
+        scenario["cluster"]["transfer"] = json!({  "throttle": format!("{rate}B/s"), "batch": "5kB" });
+        if draws.seed % 2 == 0 {
+            scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4", "via": "n3" } }]);
+        }
+        draws.faults(3).into_iter().for_each(|fault| push(&mut scenario["script"], fault));
+        // A batch that is sent again goes immediately and is paid for afterwards, and faults touch three receivers.
+        Traffic { leg: Leg::Transfer, by_receiver: false, batches: BTreeMap::new() }.assert_throttled(
+            &scenario,
+            rate.into(),
+            4.0,
+        );
+    }
+}
+
+#[test]
+fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
+    for mut draws in cases(6) {
+        let (mut scenario, rate) = (idle_cluster(&mut draws), draws.number(30_000..=60_000));
+        let (by_receiver, throttle) = (draws.seed % 2 == 0, json!(format!("{rate}B/s")));
+        scenario["cluster"]["hints"] =
+            json!({ "throttle": if by_receiver { json!({ "shared": throttle }) } else { throttle } });
+        scenario["clients"] = json!([{ "name": "app", "stop": "4s", "arrival": { "open": { "rate": "500/s" } }, "keys": "new", "mix": { "put": 1 } }]);
+        scenario["script"] = json!([{ "at": "0s", "for": "5s", "crash": { "nodes": ["n1", "n2"] } }]);
+        // Each of up to five holders may begin at the same time.
+        let burst = if by_receiver { 5.0 } else { 2.0 };
+        Traffic { leg: Leg::Hint, by_receiver, batches: BTreeMap::new() }.assert_throttled(
+            &scenario,
+            rate.into(),
+            burst,
+        );
+    }
+}
+
+/// One node sends all in a leave, and one receives all in a join. Streams get at most 90 % of its disk.
+#[test]
+#[ignore = "slow"]
+fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
+    for mut draws in cases(4) {
+        let (mut scenario, disk) = (idle_cluster(&mut draws), draws.number(20..=40));
+        (scenario["sample"], scenario["duration"]) = (json!(1_000), json!("1000s"));
+        let cluster = &mut scenario["cluster"];
+        (cluster["data"], cluster["ring"]) = (json!("10GB"), json!({ "random_tokens": { "per_node": 32 } }));
+        cluster["storage"] = json!({ "throughput": format!("{disk}MB/s") });
+        if draws.seed % 2 == 0 {
+            scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4" } }]);
+        }
+        let run = run(&scenario, &[]);
+        let share = metric(&run, "movement.bytes") / metric(&run, "movement.time") / (f64::from(disk) * 1e3);
+        assert!((0.8..0.92).contains(&share), "streams took {share} of the disk\n{scenario}");
+    }
+}
+
+/// `movement.ratio` cannot show this, since it takes the new ring as given.
+#[test]
+fn a_join_moves_what_the_new_node_holds_and_little_else() {
+    for mut draws in cases(12) {
+        let mut scenario = idle_cluster(&mut draws);
+        // A stolen partition can bring a third node into the lists before it; a new token cannot.
+        let (ring, spread, excess) = match draws.seed % 3 {
+            0 => (json!({ "random_tokens": { "per_node": 64 } }), "nodes", 1.0),
+            1 => (json!("equal_partitions"), "nodes", 1.1),
+            _ => (json!({ "equal_partitions": { "partitions": 64, "assignment": "claimed" } }), "partitions", 1.0),
+        };
+        (scenario["cluster"]["ring"], scenario["cluster"]["placement"]) = (ring, json!({ "spread": spread }));
+        let run = run(&scenario, &[]);
+        let (stored, moved) = (&run.end().stored_keys, metric(&run, "movement.keys"));
+        let (held, fair) = (stored[stored.len() - 1] as f64, 3_000.0 / stored.len() as f64);
+        assert_eq!(stored.iter().sum::<u64>(), 3_000, "each key has three copies\n{scenario}");
+        assert!((held..=held * excess).contains(&moved), "{moved} keys moved for {held}\n{scenario}");
+        assert!((held / fair - 1.0).abs() < 0.3, "it holds {held} keys, and its share is {fair}\n{scenario}");
+    }
+}

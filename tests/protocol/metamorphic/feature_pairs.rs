@@ -1,0 +1,128 @@
+//! Every command, fault and mechanism meets every other in some run, and the auditor accepts all those runs.
+
+use std::collections::BTreeSet;
+
+use dynamo_sim::campaign::{Checks, expect::expectations, simulate::simulate};
+use dynamo_sim::check::Finding;
+use serde_json::{Value as Json, json};
+
+use super::generator::{Draws, cases, push};
+use crate::common::{config_of, folder, load_text, read, root};
+
+/// A run has one value of each of these fields.
+fn choices() -> Json {
+    json!({
+        "cluster.versioning": ["vector_clock", "dotted", "last_write_wins", "newest_sibling"],
+        "cluster.placement.spread": ["nodes", "partitions"],
+        "cluster.reads": [{}, { "ask": "needed", "hedge": "3ms" }, { "ask": "needed", "hedge": "always", "digests": true },
+            { "not_found": "waits", "order": "latency" }],
+        "cluster.replication.quorum": ["sloppy", "strict"],
+        "cluster.replication.pending": ["ignore", "add"],
+        "cluster.coordination.write_coordinator": ["any_of_list", "contacted", "polled"],
+        "cluster.coordination.peer_timeout": ["100ms", "never"],
+        "cluster.coordination.crashed_peers": ["silent", "refuse"],
+        "cluster.coordination.own_copy": ["together", "first"],
+        "cluster.hints": ["off", { "scan_every": "1s", "max_per_node": 12 }, { "scan_every": "1s", "keeps": "all", "throttle": "20kB/s" }],
+        "cluster.read_repair": ["on", { "mode": "blocking" }],
+        "cluster.detector": ["local", "gossiped", "phi", "ping"],
+        "cluster.deletes": [{ "tombstone": {} }, { "tombstone": { "keep": "1s", "from": "all_have_it" } }],
+        "cluster.storage": [{}, { "read": "2ms", "write": "3ms", "flush": "500ms" }],
+        "sample": [null, 2]
+    })
+}
+
+/// A run has each of these steps with a chance of a third.
+fn steps() -> Json {
+    json!([
+        { "for": "1s", "crash": { "nodes": "n1", "disk": "tail_lost" } },
+        { "for": "1s", "crash": { "nodes": "n2", "announced": true } },
+        // This one may hit a node that is down.
+        { "for": "1s", "crash": { "nodes": "1 of all", "disk": "lost", "silent": true } },
+        { "for": "1500ms", "pause": { "nodes": "n1" } },
+        { "for": "1s", "slow": { "nodes": "n2", "storage": 5, "network": 60 } },
+        { "for": "1s", "disk_error": { "nodes": "n2", "on": "both", "chance": 0.5 } },
+        { "for": "1s", "skew": { "nodes": "n1", "by": "-2s" } },
+        { "for": "1s", "cut": { "from": "n1", "to": ["n2", "n3"] } },
+        { "for": "1s", "link": { "between": ["n2", ["n1", "n3"]], "loss": 0.2, "duplicate": 0.3 } },
+        { "for": "1s", "load": { "factor": 2, "hot": 0.3 } },
+        { "wipe": { "nodes": "n3", "fraction": 0.5 } },
+        { "join": { "node": "n6", "via": "n3" } },
+        { "leave": { "node": "n4", "via": "n3" } },
+        { "replace": { "node": "n5", "with": "n7", "via": "n3" } },
+        { "repair": { "nodes": "n1" } },
+        { "cleanup": { "nodes": ["n1", "n2", "n3"] } },
+        { "replicate": { "n": 4 } },
+        { "run": { "task": "anti_entropy", "node": "n2" } }
+    ])
+}
+
+/// A field with its value, or a step.
+type Feature = (String, String);
+
+fn all_features() -> Vec<Feature> {
+    let mut all: Vec<Feature> =
+        steps().as_array().unwrap().iter().map(|step| (step.to_string(), String::new())).collect();
+    for (path, values) in choices().as_object().unwrap() {
+        all.extend(values.as_array().unwrap().iter().map(|value| (path.clone(), value.to_string())));
+    }
+    all
+}
+
+/// Runs a drawn scenario. Returns its features, and the violations of the properties that it guarantees.
+fn audit(mut draws: Draws) -> (BTreeSet<Feature>, Vec<String>) {
+    let mut scenario = json!({
+        "version": 1, "seed": draws.seed, "duration": "4s", "settle": "20s", "script": [], "expect": [{ "property": "all" }],
+        "cluster": { "nodes": 5, "spares": 2, "ring": { "equal_partitions": { "partitions": 16 } },
+            "anti_entropy": { "every": "5s", "depth": 2, "throttle": "100kB/s" } },
+        "network": { "within_region": { "uniform": { "min": "200us", "max": "3ms" } } },
+        "clients": [{ "name": "app", "count": 3, "arrival": { "open": { "rate": "60/s" } }, "keys": { "zipf": { "count": 60 } },
+            "mix": { "get": 4, "update": 2, "put": 2, "delete": 1 } }]
+    });
+    let drawn = |(path, values): (&String, &Json)| (path.clone(), draws.choice(values.clone()).to_string());
+    let fields: Vec<Feature> = choices().as_object().unwrap().iter().map(drawn).collect();
+    let mut features: BTreeSet<Feature> = fields.iter().cloned().collect();
+    for mut step in steps().as_array().unwrap().iter().cloned() {
+        if draws.number(1..=3) == 1 {
+            features.insert((step.to_string(), String::new()));
+            step["at"] = draws.ms(500..=2_400).into();
+            push(&mut scenario["script"], step);
+        }
+    }
+    let set: Vec<(&str, &str)> = fields.iter().map(|(path, value)| (&path[..], &value[..])).collect();
+    let loaded = load_text(&scenario.to_string(), &set);
+    let checks = Checks::of(&expectations(&loaded).expect("they are valid"));
+    let run = simulate(&config_of(&loaded, 0, draws.seed), 0, &checks, false);
+    assert!(run.findings.len() > 30, "the contracts of the mechanisms are guaranteed");
+    let overrides: Vec<String> = set.iter().map(|(path, value)| format!("--set '{path}={value}'")).collect();
+    let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, Finding::Violated { .. }));
+    let described = |found| format!("seed {}: {found:?}\n{scenario} {}", draws.seed, overrides.join(" "));
+    (features, violated.map(described).collect())
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_pair_of_features_occurs_in_a_random_run_that_violates_no_invariant() {
+    let (runs, violations): (Vec<_>, Vec<_>) = cases(150).map(audit).unzip();
+    assert!(violations.concat().is_empty(), "{}", violations.concat().join("\n"));
+    let all = all_features();
+    let pairs =
+        all.iter().flat_map(|one| all.iter().filter(move |other| one.0 < other.0).map(move |other| [one, other]));
+    let unmet: Vec<_> = pairs.filter(|pair| !runs.iter().any(|run| pair.iter().all(|one| run.contains(one)))).collect();
+    assert!(unmet.is_empty(), "these never meet: {unmet:#?}");
+}
+
+/// N changes between two tries of a forwarded write (206), or while a sole owner waits to remove a tombstone (1098). A
+/// coordinator loses its range while it stores its own copy first (223).
+#[test]
+fn replica_sets_that_change_during_a_request_cause_no_false_invariant_violation() {
+    for seed in [206, 223, 1_098] {
+        assert_eq!(audit(Draws::new(seed)).1, [""; 0]);
+    }
+}
+
+/// A hedge to a node's second vnode must not extend the peer timeout of its first.
+#[test]
+fn each_vnode_has_its_own_peer_timeout() {
+    let scenario = read(root().join("tests/data/drills/vnode-hedge.json"));
+    folder(&[("x.json", &scenario)]).ok("check x.json --seeds 3");
+}

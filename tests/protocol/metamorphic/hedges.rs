@@ -1,0 +1,81 @@
+//! The delay after which a coordinator hedges a read.
+
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::kernel::time::{SimTime, Span};
+use dynamo_sim::node::outputs::{BackgroundTimer, Output};
+use serde_json::{Value as Json, json};
+
+use super::generator::{cases, push};
+use super::run_watched;
+
+#[derive(Default)]
+struct Delays(Vec<(SimTime, Span)>);
+
+impl Observer for Delays {
+    fn interest(&self) -> Interest {
+        Interest { steps: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        let Observation::Handled(step) = observation else { return };
+        self.0.extend(step.outputs.iter().filter_map(|output| match *output {
+            Output::Wake { after, wake: BackgroundTimer::Hedge(_) } => Some((now, after)),
+            _ => None,
+        }));
+    }
+}
+
+fn delays_before(scenario: &Json, end: Span) -> Vec<(SimTime, Span)> {
+    let mut delays = Delays::default();
+    run_watched(scenario, &[], vec![&mut delays]);
+    delays.0.retain(|(at, _)| at.0 < end.0);
+    delays.0
+}
+
+fn two_regions(seed: u64) -> Json {
+    json!({
+        "version": 1, "seed": seed, "store": "cassandra-4.1", "duration": "3s", "settle": "0s",
+        "cluster": { "nodes": 6, "regions": ["east", "west"], "storage": { "read": "2ms" } },
+        "network": { "within_region": "1ms", "between_regions": "40ms" },
+        "clients": [{
+            "name": "app", "arrival": { "open": { "rate": "100/s" } }, "keys": { "uniform": { "count": 20 } },
+            "mix": { "get": 1 }, "r": "local_quorum", "location": "region:east"
+        }]
+    })
+}
+
+#[test]
+fn the_initial_hedge_delay_reflects_the_replicas_that_reads_ask() {
+    // A round trip and the disk, up to the edge of a bucket that is 20 % wide.
+    for (level, least_ms) in [("local_quorum", 4.0), ("quorum", 82.0)] {
+        let mut scenario = two_regions(1);
+        scenario["clients"][0]["r"] = level.into();
+        let delays = delays_before(&scenario, Span::from_secs(3));
+        let is_near = |(_, delay): &(SimTime, Span)| (least_ms..1.2 * least_ms).contains(&delay.as_ms());
+        assert!(delays.len() > 200 && delays.iter().all(is_near), "{level}: {delays:?}");
+    }
+}
+
+#[test]
+fn a_client_group_does_not_affect_hedge_delays_before_it_starts() {
+    for mut draws in cases(8) {
+        let mut scenario = two_regions(draws.seed);
+        scenario["sample"] = draws.choice(json!([null, null, 2]));
+        scenario["cluster"]["storage"]["read"] = json!({ "exponential": { "mean": draws.ms(1..=9) } });
+        scenario["cluster"]["storage"]["throughput"] = draws.choice(json!(["unlimited", "10MB/s"]));
+        scenario["clients"][0]["r"] = draws.choice(json!(["local_quorum", "quorum", 2]));
+        scenario["script"] = draws.faults(2).into();
+        let [one, other] = [(); 2].map(|()| {
+            let mut scenario = scenario.clone();
+            let late = json!({
+                "name": "late", "start": "2s", "key_prefix": "late", "keys": { "uniform": { "count": 20 } },
+                "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1, "put": 1 }, "timeout": draws.ms(1..=40),
+                "r": draws.one_of(&["local_one", "quorum", "all"]), "w": draws.one_of(&["one", "each_quorum"]),
+                "value_size": format!("{}kB", draws.number(1..=500))
+            });
+            push(&mut scenario["clients"], late);
+            delays_before(&scenario, Span::from_secs(2))
+        });
+        assert!(one.len() > 20 && one == other, "{scenario}");
+    }
+}

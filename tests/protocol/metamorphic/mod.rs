@@ -1,0 +1,55 @@
+//! Tests that need no expected value: relations between two runs, bounds that any run obeys, and pure functions against
+//! their definitions. Inputs are drawn from seeds, and a failure prints its scenario.
+//!
+//! `RELATIONS_TIMES=10 cargo test relations:: -- --include-ignored` draws ten times as many.
+
+mod bounds;
+mod fault_tolerance;
+mod feature_pairs;
+pub mod generator;
+mod hedges;
+mod neutral_changes;
+mod optimizations;
+mod recovery;
+mod rings;
+mod sampled_runs;
+mod slices;
+mod symmetry;
+mod vector_clocks;
+
+use std::collections::BTreeMap;
+
+use dynamo_sim::campaign::{Checks, simulate::simulate_observed};
+use dynamo_sim::cluster::observation::Observer;
+use dynamo_sim::measure::{Measured, Scope};
+use dynamo_sim::scenario::metrics;
+use serde_json::Value as Json;
+
+use crate::common::{Set, config};
+
+fn run(scenario: &Json, set: Set<'_>) -> Measured {
+    run_watched(scenario, set, Vec::new())
+}
+
+fn run_watched(scenario: &Json, set: Set<'_>, observers: Vec<&mut dyn Observer>) -> Measured {
+    let config = config(&scenario.to_string(), set, scenario["seed"].as_u64().expect("it has a seed"));
+    simulate_observed(&config, 0, &Checks::default(), true, observers).measured.expect("all is kept")
+}
+
+fn metric(run: &Measured, path: &str) -> f64 {
+    let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope::default());
+    value.number().unwrap_or_else(|| panic!("{path} is {value:?}"))
+}
+
+/// Two runs of a scenario agree in all the metrics that `is_compared` selects by their paths.
+fn assert_same_metrics(scenario: &Json, runs: [&Measured; 2], is_compared: impl Fn(&str) -> bool) {
+    let mut pairs: BTreeMap<String, [Option<f64>; 2]> = BTreeMap::new();
+    for (side, run) in runs.into_iter().enumerate() {
+        for (metric, value) in run.values(&Scope::default(), |metric| is_compared(&metric.to_string())) {
+            pairs.entry(metric.to_string()).or_default()[side] = value.number();
+        }
+    }
+    assert!(pairs.len() > 20, "there are metrics to compare: {pairs:?}");
+    pairs.retain(|_, [one, other]| one != other);
+    assert!(pairs.is_empty(), "{pairs:?}\n{scenario}");
+}

@@ -1,0 +1,181 @@
+//! Preference lists and the owners after a change against their definitions, with which the ring shares no code.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::kernel::ids::{NodeId, SegmentId};
+use dynamo_sim::ring::{
+    Assignment, Boundary, Config, HashKind, Layout, NodeSpec, PartitionCount, Ring, RingKind, Spread,
+};
+
+use super::generator::{Draws, cases};
+
+/// Members in uneven racks and regions, and two spares.
+fn config(draws: &mut Draws, members: u32, kind: RingKind) -> Config {
+    let (racks, regions) = (draws.number(1..=6), draws.number(1..=3));
+    let racks = (0..members + 2).map(|_| draws.number(0..=racks - 1));
+    Config {
+        nodes: racks.map(|rack| NodeSpec { capacity: 1.0, rack, region: rack % regions }).collect(),
+        kind,
+        hash: HashKind::Md5,
+        boundary: draws.one_of(&[Boundary::AtOrAfter, Boundary::After]),
+        spread: draws.one_of(&[Spread::Regions, Spread::Racks, Spread::Nodes, Spread::Partitions]),
+        by_capacity: true,
+        replicas: draws.number(1..=members.min(6)),
+        seed: draws.seed,
+        initial_members: (0..members).map(NodeId).collect(),
+    }
+}
+
+fn distinct(nodes: &[NodeId]) -> Vec<NodeId> {
+    let mut met = BTreeSet::new();
+    nodes.iter().copied().filter(|&node| met.insert(node)).collect()
+}
+
+/// Each owner is the first node of an unused region, else of the least used rack, else of the least used region.
+/// The other nodes follow clockwise.
+fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
+    let mut owners: Vec<NodeId> = Vec::new();
+    for _ in 0..config.replicas {
+        let next = clockwise.iter().filter(|node| !owners.contains(node)).min_by_key(|node| {
+            let (own, taken) = (config.nodes[node.index()], owners.iter().map(|owner| config.nodes[owner.index()]));
+            let in_rack = taken.clone().filter(|other| other.rack == own.rack).count();
+            let in_region = taken.filter(|other| other.region == own.region).count();
+            match config.spread {
+                Spread::Regions => (in_region > 0, in_rack, in_region),
+                Spread::Racks => (false, in_rack, 0),
+                Spread::Nodes | Spread::Partitions => (false, 0, 0),
+            }
+        });
+        owners.extend(next);
+    }
+    distinct(&[&owners, clockwise].concat())
+}
+
+#[test]
+#[ignore = "slow"]
+fn preference_lists_follow_the_tokens_through_membership_changes() {
+    for mut draws in cases(150) {
+        let members = draws.number(2..=9);
+        // The low digits keep the tokens of different nodes apart.
+        let mut tokens_of =
+            |node| (0..3).map(|third| u128::from((third * 50 + draws.number(0..=49)) * 16 + node) << 116).collect();
+        let tokens: BTreeMap<NodeId, Vec<u128>> =
+            (0..members + 2).map(|node| (NodeId(node), tokens_of(node))).collect();
+        let config = config(&mut draws, members, RingKind::Tokens(tokens.clone()));
+        let layout = Layout::new(config.clone());
+        let compare = |ring: &Ring, circle: &BTreeMap<u128, NodeId>| {
+            for key in tokens.values().flatten().flat_map(|&token| [token, token + 1]) {
+                let from = key + u128::from(config.boundary == Boundary::After);
+                let clockwise: Vec<NodeId> = circle.range(from..).chain(circle.range(..from)).map(|it| *it.1).collect();
+                assert_eq!(
+                    ring.list(layout.segment_of(key)),
+                    preference_list(&config, &distinct(&clockwise)),
+                    "{key} {config:?}"
+                );
+            }
+        };
+        let points = |node: NodeId| tokens[&node].iter().map(move |&token| (token, node));
+        let mut circle: BTreeMap<u128, NodeId> = (0..members).map(NodeId).flat_map(points).collect();
+        let ring = layout.initial_ring(&config.initial_members);
+        compare(&ring, &circle);
+
+        let ring = layout.after_join(&ring, NodeId(members));
+        circle.extend(points(NodeId(members)));
+        compare(&ring, &circle);
+
+        let (old, new) = (draws.one_of(ring.members()), NodeId(members + 1));
+        let ring = layout.after_replace(&ring, old, new);
+        circle.extend(points(old).map(|(token, _)| (token, new)));
+        compare(&ring, &circle);
+
+        let leaver = draws.one_of(ring.members());
+        circle.retain(|_, node| *node != leaver);
+        compare(&layout.after_leave(&ring, leaver), &circle);
+    }
+}
+
+fn owners(ring: &Ring) -> Vec<NodeId> {
+    (0..ring.segments()).map(|partition| ring.primary(SegmentId(partition))).collect()
+}
+
+/// Whether each partition that has another owner was, or is, this node's.
+fn concerns_only(node: NodeId, before: &Ring, after: &Ring) -> bool {
+    owners(before).into_iter().zip(owners(after)).all(|(old, new)| old == new || old == node || new == node)
+}
+
+#[test]
+fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes() {
+    for mut draws in cases(100) {
+        let (members, partitions) = (draws.number(2..=9), draws.one_of(&[16, 32, 64]));
+        let assignment = draws.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let config = config(
+            &mut draws,
+            members,
+            RingKind::EqualPartitions { by: PartitionCount::Partitions(partitions), assignment },
+        );
+        let (layout, n) = (Layout::new(config.clone()), config.replicas);
+        let (joiner, leaver) = (NodeId(members), NodeId(draws.number(0..=members)));
+        let first = layout.initial_ring(&config.initial_members);
+        let joined = layout.after_join(&first, joiner);
+        let left = layout.after_leave(&joined, leaver);
+        let is_minimal = concerns_only(joiner, &first, &joined) && concerns_only(leaver, &joined, &left);
+        assert!(is_minimal || assignment == Assignment::Claimed, "{config:?}");
+        for ring in [first, joined, left] {
+            let mut clockwise = owners(&ring);
+            for member in ring.members() {
+                let held = clockwise.iter().filter(|&owner| owner == member).count();
+                let beyond = held.checked_sub(clockwise.len() / ring.members().len());
+                // The claim only fills up those that have too few.
+                assert!(
+                    beyond.is_some_and(|it| it <= 1 || assignment == Assignment::Claimed),
+                    "{member} has {held}: {config:?}"
+                );
+            }
+            for partition in (0..partitions).map(SegmentId) {
+                let list = preference_list(&config, &distinct(&clockwise));
+                let votes = &(if config.spread == Spread::Partitions { &clockwise } else { &list })[..n as usize];
+                assert_eq!(ring.list(partition), list, "{config:?}");
+                assert_eq!(ring.votes_of(partition, n), votes, "{config:?}");
+                assert_eq!(ring.replicas_of(partition, n), distinct(votes), "{config:?}");
+                clockwise.rotate_left(1);
+            }
+        }
+    }
+}
+
+#[test]
+fn riaks_claim_keeps_partitions_four_apart_and_a_leave_from_a_large_ring_moves_few() {
+    let (mut few, mut many) = (0, 0);
+    for mut draws in cases(60) {
+        let (members, by) = (draws.number(5..=24), PartitionCount::Partitions(draws.one_of(&[64, 128])));
+        let config = config(&mut draws, members, RingKind::EqualPartitions { by, assignment: Assignment::Claimed });
+        let layout = Layout::new(config.clone());
+        let first = layout.initial_ring(&config.initial_members);
+        let left = layout.after_leave(&first, draws.one_of(first.members()));
+        for ring in [&first, &left, &layout.after_join(&first, NodeId(members))] {
+            assert!(owners(ring).windows(4).all(|four| distinct(four).len() == 4), "{config:?}");
+        }
+        // The leaver's partitions move, and at most one for each of its six neighbours, which could take none of them.
+        let moved = owners(&first).into_iter().zip(owners(&left)).filter(|(old, new)| old != new).count() as u32;
+        if members >= 16 {
+            *(if moved <= first.segments().div_ceil(members) + 6 { &mut few } else { &mut many }) += 1;
+        }
+    }
+    // The ring is striped anew only if such a neighbour finds nothing to claim.
+    assert!(few > 4 * many, "{few} leaves moved few partitions, and {many} many");
+}
+
+#[test]
+fn a_member_without_capacity_changes_no_owner() {
+    for mut draws in cases(20) {
+        let (members, by) = (draws.number(2..=9), PartitionCount::Partitions(32));
+        let assignment = draws.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let mut config = config(&mut draws, members, RingKind::EqualPartitions { by, assignment });
+        config.nodes[members as usize].capacity = 0.0;
+        let layout = Layout::new(config.clone());
+        let without = layout.initial_ring(&config.initial_members);
+        let joined = layout.after_join(&without, NodeId(members));
+        assert_eq!(owners(&joined), owners(&without), "{config:?}");
+        assert_eq!(owners(&layout.initial_ring(joined.members())), owners(&without), "{config:?}");
+    }
+}

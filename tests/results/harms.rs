@@ -1,0 +1,222 @@
+//! Each harm is counted once, and every command reports that count.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::Scenario;
+use dynamo_sim::kernel::rng::{Purpose, Stream};
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, copy, folder, printed, read, root};
+
+/// The key of each harm, its row in a comparison, and how the names of its metrics begin.
+const HARMS: [(&str, &str, &[&str]); 11] = [
+    ("lost_writes", "lost writes", &["lost.writes"]),
+    ("lost_initial_values", "lost initial values", &["lost.initial_values"]),
+    ("unreachable_writes", "unreachable writes", &["unreachable.writes"]),
+    ("lost_items", "lost items", &["lost.items"]),
+    ("stale_reads", "stale reads", &["stale.reads"]),
+    ("own_writes_missed", "read-your-writes violations", &["session.read_your_writes.violations"]),
+    ("returning_deletes", "deletes that return", &["resurrected.items"]),
+    ("divergence", "replicas that stay different", &["divergent_keys.lasting"]),
+    ("failed_operations", "failed operations", &["ops.failures.", "ops.unfinished"]),
+    ("shadowed_writes", "shadowed writes", &["shadowed.writes"]),
+    ("masked_writes", "masked writes", &["masked.writes"]),
+];
+
+type Counts = BTreeMap<&'static str, u64>;
+
+fn with(name: &str) -> Folder {
+    folder(&[("a.json", &read(root().join(format!("tests/data/guarantees/{name}.json"))))])
+}
+
+fn json_of(place: &Folder, command: &str) -> Json {
+    let output = place.run(&format!("{command} --format json"));
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{command}: {}", printed(&output)))
+}
+
+fn find<'a>(list: &'a Json, field: &str, value: &str) -> &'a Json {
+    list.as_array().expect("a list").iter().find(|one| one[field] == value).unwrap_or(&Json::Null)
+}
+
+/// The harms that occur in the first seed of `a.json`, on which four commands must agree.
+fn agreed_counts(place: &Folder) -> Counts {
+    let run = json_of(place, "run a.json --seed 1");
+    let sweep = json_of(place, "sweep a.json --seeds 1..1 -o one");
+    let check = json_of(place, "check a.json --as-is --seeds 1..1 -j 1");
+    let compare = json_of(place, "compare one one");
+    let number = |json: &Json| json.as_f64().unwrap_or(0.0);
+    let count = |(key, words, metrics): (&'static str, &str, &[&str])| {
+        let all = run["metrics"].as_object().expect("it has metrics").iter();
+        let own = all.filter(|(name, _)| metrics.iter().any(|start| name.starts_with(start)));
+        let of = |metric: &str| number(&run["metrics"][metric]);
+        let is_shadowed = key == "shadowed_writes";
+        let of_run =
+            own.map(|(_, value)| number(value)).sum::<f64>() - if is_shadowed { of("shadowed.lost") } else { 0.0 };
+        let of_sweep =
+            number(&find(&sweep["harms"], "kind", key)["total"]) + number(&sweep["settings"][0]["other_harms"][key]);
+        let row = find(&compare["rows"], "measure", words);
+        let among =
+            key.replace("unreachable", "lost").replace("masked", "lost").replace("own_writes_missed", "stale_reads");
+        let operations = find(&sweep["harms"], "kind", &among)["operations"].as_f64().unwrap_or(1.0);
+        let acked = of("put.count") * of("put.success") + of("delete.count") * of("delete.success");
+        let operations = if is_shadowed { acked } else { operations };
+        let others = [
+            of_sweep,
+            number(&find(&check["harms"], "kind", key)["total"]),
+            (number(&row["new"]) * operations).round(),
+        ];
+        assert_eq!(others, [of_run; 3], "{key} in sweep, check and compare of {}", place.read("a.json"));
+        (key, of_run as u64)
+    };
+    HARMS.map(count).into_iter().filter(|(_, count)| *count > 0).collect()
+}
+
+pub fn drawn(number: u64) -> Json {
+    let mut draws = Stream::new(number, Purpose::Chaos, 0);
+    let mut any = |all: Json| all[draws.below(all.as_array().expect("a list").len() as u64) as usize].clone();
+    let fault = any(json!([
+        { "at": "300ms", "for": "600ms", "crash": { "nodes": "n1" } },
+        { "at": "800ms", "crash": { "nodes": ["n1", "n2", "n3"] } },
+        { "at": "500ms", "wipe": { "nodes": ["n1", "n2", "n3"] } },
+    ]));
+    let data = any(
+        json!([{ "set": { "merge": "union" } }, { "set": { "merge": "newest" } }, { "counter": { "merge": "newest" } }]),
+    );
+    let sample = any(json!([1, 1, 1, 2]));
+    let mut file = json!({
+        "version": 1, "duration": "1s", "warmup": any(json!(["0s", "200ms"])), "settle": any(json!(["0s", "3s", "3s"])),
+        "sample": sample, "script": [fault], "network": { "within_region": { "exponential": { "mean": "5ms" } } },
+        "cluster": {
+            "nodes": 4, "versioning": any(json!(["dotted", "vector_clock", "last_write_wins"])),
+            "replication": { "n": any(json!([2, 3])), "r": any(json!([1, 2])), "w": 1, "quorum": any(json!(["strict", "sloppy"])) },
+            "anti_entropy": any(json!(["off", "off", { "every": "2s" }])), "deletes": any(json!(["tombstone", "remove"])),
+        },
+        "clients": [{
+            "name": "app", "count": 4, "arrival": { "open": { "rate": "150/s" } }, "data": data,
+            "keys": { "uniform": { "count": any(json!([4, 60])) } }, "mix": { "get": 4, "update": 4, "remove": 1, "delete": 1 },
+        }],
+    });
+    if number.is_multiple_of(10) {
+        file["script"] = json!([{ "at": "0s", "for": "700ms", "skew": { "nodes": "n4", "by": "200ms" } }]);
+        file["cluster"]["versioning"] = "last_write_wins".into();
+        (file["clients"][0]["keys"]["uniform"]["count"], file["clients"][0]["mix"]["put"]) = (4.into(), 1.into());
+    }
+    file
+}
+
+#[test]
+#[ignore = "slow"]
+fn all_commands_report_the_same_count_of_each_kind_of_anomaly() {
+    let counts = (1..=30).map(|number| agreed_counts(&folder(&[("a.json", &drawn(number).to_string())])));
+    let seen = BTreeSet::from_iter(counts.flat_map(Counts::into_keys));
+    assert_eq!(seen, BTreeSet::from(HARMS.map(|(key, ..)| key)));
+    assert_eq!(read(root().join("src/campaign/harms/mod.rs")).matches(" key: \"").count(), HARMS.len());
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_resurrected_key_is_counted_once_whether_or_not_it_is_read() {
+    let place = with("unread-return");
+    assert_eq!(agreed_counts(&place), Counts::from([("returning_deletes", 1)]));
+    let mut file = place.json("a.json");
+    file["duration"] = json!("5min");
+    file["script"].as_array_mut().unwrap().push(json!({ "at": "4min", "client": "b", "get": { "key": "K" } }));
+    assert_eq!(agreed_counts(&folder(&[("a.json", &file.to_string())]))["returning_deletes"], 1);
+}
+
+#[test]
+#[ignore = "slow"]
+fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
+    let place = with("differ");
+    // The node owns half of the 600 keys that are written while it is down.
+    let keys = agreed_counts(&place)["divergence"];
+    assert!((240..=360).contains(&keys), "{keys}");
+    place.exits("run a.json", 0, &[&format!("{keys} keys differed")]);
+    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed")]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn keys_behind_a_storage_backlog_are_not_reported_as_permanently_divergent() {
+    // Without anti-entropy `all` does not assert convergence.
+    for (repair, status, says) in
+        [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
+    {
+        let place = with("backlog");
+        let said = [
+            place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[says]),
+            printed(&place.run(&format!("run a.json --details {repair}"))),
+            printed(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
+            place.exits("compare out out --details", 0, &["keys that differ"]),
+        ];
+        assert!(!said.concat().contains("stay different"), "{said:#?}");
+    }
+}
+
+#[test]
+fn a_merge_loses_each_item_of_the_other_sibling_once() {
+    let story = r#"{ "version": 1, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
+      { "at": "0s", "client": "ann", "put": { "key": "K", "value": ["book", "pen"] } },
+      { "at": "1s", "client": "bob", "put": { "key": "K", "value": ["dvd"] } },
+      { "at": "2s", "client": "eve", "update": { "key": "K", "add": "cup", "merge": "newest" } },
+      { "at": "2s", "client": "joe", "update": { "key": "K", "add": "hat", "merge": "newest" } },
+      { "at": "2s", "client": "sue", "update": { "key": "K", "add": "map", "merge": "union" } },
+      { "at": "3s", "client": "kim", "get": { "key": "K" } } ] }"#;
+    // Kim sees the book and the pen in Sue's sibling. Nobody had removed them, so no delete has returned.
+    assert_eq!(agreed_counts(&folder(&[("a.json", story)])), Counts::from([("lost_items", 2)]));
+}
+
+#[test]
+fn sessions_in_lockstep_lose_the_increments_of_all_but_one() {
+    let text = r#"{ "version": 1, "duration": "5s", "warmup": "0s", "network": { "within_region": "1ms", "client": "1ms" },
+      "cluster": { "nodes": 1, "versioning": "dotted", "replication": { "n": 1, "r": 1, "w": 1 } },
+      "clients": [ { "name": "app", "count": 3, "arrival": { "closed": { "think": "0s" } }, "operations": 10,
+        "keys": { "uniform": { "count": 1 } }, "mix": { "update": 1 }, "data": { "counter": { "merge": "newest" } } } ] }"#;
+    let lost = |merge| {
+        Scenario::from_text(&text.replace("newest", merge)).unwrap().run().unwrap().metric("lost.items").unwrap()
+    };
+    // Each of ten rounds leaves three siblings, and those of the last are not merged.
+    assert_eq!([lost("newest"), lost("sum")], [9.0 * 2.0, 0.0]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling() {
+    let (place, newest) = (with("cart"), "--set clients.cart.data.set.merge=newest");
+    place.ok("sweep a.json --seeds 10 -o old");
+    place.ok(&format!("sweep a.json --seeds 10 -o new {newest}"));
+    place.exits("compare old new", 1, &["lost items", "merges can lose items"]);
+    let check = json_of(&place, &format!("check a.json --seeds 5 {newest}"));
+    assert_eq!(
+        find(&check["harms"], "kind", "lost_items")["gone_with"]["set"]["clients.cart.data.set.merge"],
+        "or_set"
+    );
+    assert!(find(&check["harms"], "kind", "returning_deletes").is_null(), "{check}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
+    const CAVEAT: &str = "count as stale";
+    with("never-script").exits(
+        "run a.json",
+        1,
+        &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
+    );
+    let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
+    with("never").exits(choose, 0, &["by a guarantee", "still be lost", CAVEAT]);
+    let safe = with("never").exits(&format!("{choose} --set cluster.versioning=dotted"), 0, &["by a guarantee"]);
+    assert!(!safe.contains(CAVEAT), "{safe}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn anomalies_that_an_older_build_did_not_record_are_not_regressions() {
+    for name in ["unread-return", "cart", "never-lost", "others-delete", "backlog"] {
+        let place = folder(&[]);
+        copy(&crate::common::released("1aa1273/baselines").join(name), &place.join("old"));
+        let set = if name == "cart" { "--set clients.cart.data.set.merge=newest" } else { "" };
+        place.run(&format!("run old/scenario.json -o new {set}"));
+        place.exits("compare old new", 0, &[]);
+    }
+}

@@ -1,0 +1,66 @@
+//! The latency breakdown along the critical path.
+
+mod components;
+mod output;
+mod random_scenarios;
+mod storage;
+
+use dynamo_sim::cluster::config::RunConfig;
+use dynamo_sim::cluster::critical_path::{CriticalPaths, Segment};
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim::protocol::operation::Outcome;
+
+use crate::common::{Folder, folder};
+
+/// 1,000 gets, each with 2 ms of client network and 1 ms of disk. With R above 1 they add 4 ms between nodes.
+/// The disk of n2 takes 31 ms for ten of them.
+const SLOW_DISK: &str = r#"{ "version": 2, "duration": "50s",
+  "cluster": { "nodes": 3, "replication": { "r": 3 }, "storage": { "read": "1ms" }, "anti_entropy": "off" },
+  "network": { "client": "1ms", "within_region": "2ms" },
+  "clients": [ { "name": "web", "arrival": { "open": { "rate": "20/s", "spacing": "even" } }, "mix": { "get": 1 },
+    "routing": { "load_balancer": { "among": "n1" } } } ],
+  "script": [ { "at": "9990ms", "for": "500ms", "slow": { "nodes": "n2", "storage": 31 } } ] }"#;
+
+fn slow_disk() -> Folder {
+    folder(&[("disk.json", SLOW_DISK)])
+}
+
+struct PathCollector {
+    finder: CriticalPaths,
+    paths: Vec<Vec<Segment>>,
+}
+
+impl Observer for PathCollector {
+    fn interest(&self) -> Interest {
+        self.finder.interest()
+    }
+
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        self.finder.observe(now, observation);
+        let mut reached = match observation {
+            Observation::Finished(finished) if finished.outcome == Outcome::Ok => finished.intended_at,
+            Observation::MultiGetEnded(end) if end.outcome == Some(Outcome::Ok) => SimTime(now.0 - end.latency.0),
+            _ => return,
+        };
+        let path = self.finder.latest();
+        for segment in path {
+            assert_eq!(segment.from, reached, "{path:?}");
+            reached = segment.to;
+        }
+        assert_eq!(reached, now, "{path:?}");
+        self.paths.push(path.to_vec());
+    }
+}
+
+/// Returns the path of each success. Asserts that each covers its latency exactly, and that the digest is unchanged.
+fn checked_paths(config: &RunConfig) -> Vec<Vec<Segment>> {
+    let mut collector = PathCollector { finder: CriticalPaths::new(config), paths: Vec::new() };
+    let digest = dynamo_sim::cluster::run(config, &mut [&mut collector]).digest;
+    assert_eq!(digest, dynamo_sim::cluster::run(config, &mut []).digest);
+    collector.paths
+}

@@ -1,0 +1,8 @@
+//! Stored results: their directories, and the metrics that can be read from them.
+
+mod directories;
+pub mod harms;
+mod latency_breakdown;
+pub mod mechanism_metrics;
+mod metrics;
+mod untrusted_input;

@@ -1,0 +1,185 @@
+//! The hints of errors, by kind, and inputs that need none because they have one meaning.
+
+use crate::common::advice::{REGIONS, SCENARIO, between, invoke, project};
+use crate::common::{Invocation, load_text};
+
+fn validate(overrides: &str) -> Invocation {
+    invoke("validate x.json", overrides)
+}
+
+#[track_caller]
+fn assert_same_runs(options: &str, usual_options: &str) {
+    let screen = |options| project().ok(&format!("run x.json --set duration=200ms {options}"));
+    assert_eq!(screen(options), screen(usual_options));
+}
+
+#[test]
+fn an_index_in_brackets_is_a_step_of_the_path() {
+    assert_same_runs("--set clients[0].rate=50/s", "--set clients.0.rate=50/s");
+    assert_same_runs("--axis clients[app].count=1,2", "--axis clients.app.count=1,2");
+    assert!(load_text(SCENARIO, &[("keys.a[0].value", "v")]).base.keys.get("a[0]").is_some());
+}
+
+#[test]
+fn an_axis_on_the_command_line_takes_objects() {
+    let mixes = r#"{"get":1,"put":3},{"get":1}"#;
+    assert_same_runs(
+        &format!("--axis clients.app.mix={mixes}"),
+        &format!(r#"--set sweep.axes={{"clients.app.mix":[{mixes}]}}"#),
+    );
+    project().refused("run x.json --axis clients.app.mix={get:1}", 2, "JSON objects");
+}
+
+#[test]
+fn a_hyphen_makes_a_range_of_seeds() {
+    assert_same_runs("--seeds 2-4", "--seeds 2..4");
+    project().refused("run x.json --seeds 4-2", 2, r#"did you mean "2..4""#);
+    project().refused("run x.json --seeds=-3", 2, "not a seed");
+}
+
+#[test]
+fn off_and_never_stand_for_each_other() {
+    for path in ["cluster.reads.hedge", "clients.app.hedge", "cluster.anti_entropy.every", "cluster.read_repair"] {
+        assert_same_runs(&format!("--set {path}=off"), &format!("--set {path}=never"));
+    }
+}
+
+#[test]
+fn a_location_is_suggested_only_if_the_cluster_has_it() {
+    for (name, location) in [("eu", "region:eu"), ("r1", "rack:r1")] {
+        validate(&format!("{REGIONS} clients.app.location={name}")).must_say(&format!("to `{location}`"));
+        validate(&format!("{REGIONS} clients.app.location={location}")).must_pass();
+    }
+    validate("clients.app.region=n1").must_not_say("region:n1");
+    let at_node = validate("clients.app.location=n1");
+    let group = between(&at_node.must_not_say("region:n1").screen, "list `", "`");
+    validate(&format!(r#"script=[{{"at":"1s","cut":[["n1","{group}"],["n2"]]}}]"#)).must_pass();
+}
+
+#[test]
+fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
+    let cut = r#"script=[{"at":"1s","cut":["NAME","n1"]}]"#;
+    for (template, wrong, meant) in [
+        (cut, "app", "client:app"),
+        (cut, "eu", "region:eu"),
+        (cut, "r2", "rack:r2"),
+        ("cluster.NAME=dotted", "versionin", "versioning"),
+        ("clients.NAME.count=2", "ap", "app"),
+        (r#"expect=[{"metric":"NAME","equals":0}]"#, "stale.read", "stale.reads"),
+        (r#"expect=[{"property":"NAME"}]"#, "convergense", "convergence"),
+    ] {
+        let with_name = |name| validate(&format!("{REGIONS} {}", template.replace("NAME", name)));
+        with_name(wrong).must_say(&format!("{meant}`"));
+        with_name(meant).must_pass();
+    }
+    validate(r#"script=[{"at":"1s","crash":"app"}]"#).must_say("unknown node").must_not_say("client:");
+}
+
+#[test]
+fn an_advised_override_keeps_the_other_fields_of_a_group() {
+    for wrong in ["client.rate", "workload.rate", "rate"] {
+        let said = validate(&format!("{wrong}=50/s")).screen;
+        let advised = format!("--set {}={}", between(&said, "; set `", "`"), between(&said, " to `", "`"));
+        assert_same_runs(&advised, "--set clients.app.rate=50/s");
+    }
+}
+
+#[test]
+fn a_field_whose_place_is_taken_is_not_sent_to_another() {
+    for (field, meant) in [(r#""r": 1"#, "r"), (r#""quorum": "strict""#, "quorum"), (r#""rf": 2"#, "n")] {
+        let fields = format!(r#"{field}, "replication": {{ "n": 3, "r": 2, "quorum": "sloppy" }}, "nodes""#);
+        Invocation::of("validate x.json", &SCENARIO.replace(r#""nodes""#, &fields), &[])
+            .must_say(&format!("did you mean `cluster.replication.{meant}`? That is already"));
+    }
+}
+
+#[test]
+fn a_rule_between_fields_names_what_satisfies_it() {
+    for (cause, hint, remedy) in [
+        ("cluster.storage.write_workers=2", r#"`workers_per` to "stage""#, "cluster.storage.workers_per=stage"),
+        ("cluster.hints.holder=coordinator", r#"`quorum` to "strict""#, "cluster.replication.quorum=strict"),
+        ("duration=null", r#"`"duration": "10s"`"#, "duration=10s"),
+        (r#"script=[{"at":"1s","join":"n6"}]"#, r#"`"spares": 1`"#, "cluster.spares=1"),
+        (r#"script=[{"at":"1s","get":{"key":"K"}}]"#, r#"`"client": "ann"`"#, "script.0.client=ann"),
+        ("failures.disk.afr=0.02", r#"`"replaced_after": "4h"`"#, "failures.disk.replaced_after=4h"),
+        (r#"expect=[{"metric":"stale.reads","node":"n1","equals":0}]"#, "not measured per node", "expect.0.node=null"),
+        ("clients.app.value_size=1kb", r#"write "1kB" or "1kbit""#, "clients.app.value_size=1kbit"),
+        ("clients.app.count=1,000", "write 1000 or", "clients.app.count=1000"),
+    ] {
+        assert_eq!(validate(cause).must_say(hint).status, 2);
+        validate(&format!("{cause} {remedy}")).must_pass();
+    }
+}
+
+#[test]
+fn a_refused_command_works_with_the_option_that_it_names() {
+    for (command, wrong, start, end) in [
+        ("run x.json", "--nodes 7", "write '", "'"),
+        ("run x.json", "--json", "write '", "'"),
+        ("run x.json", "--max-memory 1MiB", "use `", "`"),
+        ("trace x.json --format svg -o x.svg", "", "like ", "\n"),
+    ] {
+        let folder = project();
+        let said = folder.exits(&format!("{command} {wrong}"), 2, &[]);
+        folder.ok(&format!("{command} {}", between(&said, start, end)));
+    }
+}
+
+#[test]
+fn an_option_works_with_the_command_that_its_hint_names() {
+    let folder = project();
+    let sweep = "sweep x.json --seeds 2 --set duration=200ms";
+    folder.refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "give it to `merge`");
+    folder.ok(&format!("{sweep} --shard 1/2 -o a"));
+    folder.ok(&format!("{sweep} --shard 2/2 -o b"));
+    folder.ok("merge x.json a b --set duration=200ms -o out --show ops.success");
+
+    folder.refused("report out --playback", 2, "trace --format html");
+    folder.ok("trace out --seed 1 --format html -o run.html");
+}
+
+#[test]
+fn a_file_is_taken_once_it_is_edited_as_advised() {
+    let sizes = r#"validate x.json --set clients.app.value_size={"samples":{"file":"data"}}"#;
+    let trips = r#"validate x.json --set cluster.regions=["us","eu"] --set cluster.nodes=6 --set network.round_trips={"file":"data"}"#;
+    let status_table = "Datacenter: dc1\n-- Address Load Tokens Owns Host ID Rack\n\
+        UN 198.51.100.1 1.2 GiB 8 ? 00000000-0000-4000-8000-00000000000a r1\n";
+    for (command, wrong, status, advice, right) in [
+        (
+            "validate data",
+            r#"{"version":2,"cluster":{"nodes":3},}"#,
+            2,
+            "take the comma out",
+            r#"{"version":2,"cluster":{"nodes":3}}"#,
+        ),
+        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "```", SCENARIO),
+        (sizes, "size_kb\n8\n16\n", 0, "kbit", "size_kbit\n8\n16\n"),
+        (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove it", "size_kB\n8\n16\n"),
+        (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "`s`", "s,us,eu\nus,,0.08\neu,0.08,\n"),
+        ("import data --copies 1", &format!("{status_table}UN 198.51.100.2 1.2\n"), 2, "is the row cut", status_table),
+        (
+            "history data",
+            "read nil",
+            2,
+            "EDN maps",
+            "{:process 0 :type :invoke :f :read :value nil}\n{:process 0 :type :ok :f :read :value nil}\n",
+        ),
+    ] {
+        let folder = project();
+        folder.write("data", wrong);
+        folder.exits(command, status, &[advice]);
+        folder.write("data", right);
+        assert!(!folder.exits(command, 0, &[]).contains(advice));
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow"]
+fn a_run_that_outgrows_its_memory_ends_with_a_higher_limit() {
+    let backlog = "cluster.storage.read=1s cluster.storage.write=1s clients.app.rate=20000/s";
+    let stopped = invoke("run x.json --max-memory 40MiB", backlog);
+    let command = between(&stopped.must_say("Raise --max-memory").screen, "`dynamo-sim ", "`");
+    invoke(&format!("{command} x.json"), backlog).must_say("most of it for");
+    invoke("run x.json --max-memory 1GiB", backlog).must_pass();
+}

@@ -1,0 +1,217 @@
+//! What a user wrote takes effect, or gets a notice; and a notice or an error names the cause.
+
+use dynamo_sim::scenario::load;
+use serde_json::{Value as Json, json};
+
+use crate::common::outcomes::exits;
+use crate::common::{Dice, Folder, assert_line, copy, copy_of, folder};
+
+const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],
+  "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.5 } } }, "sweep": { "axes": { "r": [1, 2] } } }"#;
+
+const NO_EFFECT: &str = "no effect";
+
+fn with_base(own: &str) -> Folder {
+    folder(&[("base.json", BASE), ("x.json", &format!(r#"{{ "extends": "base.json", {own} }}"#))])
+}
+
+#[test]
+fn faults_after_the_load_get_their_cause_and_the_remedy() {
+    const TOO_LATE: &str = "after the load";
+    let (folder, run) = (copy_of(&["verdicts"]), "run ci/scenarios/rolling.json --force");
+    // The first restart is at 1 s, and the cluster needs 29 s to recover from it, but the load ends at 20 s.
+    assert_line(&folder.screen(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
+    let until_recovered = r#"--set duration={"after_recovery":"1s","at_most":"LIMIT"} --set clients.app.rate=20/s"#;
+    exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "20s")), 0, &["raise `duration.at_most`"]);
+    let said = exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
+    assert!(!said.contains(TOO_LATE), "{said}");
+}
+
+#[test]
+fn an_axis_of_the_base_that_replaces_a_value_is_named() {
+    let own = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
+    let folder = own(3);
+    let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
+    assert_line(&folder.screen("run x.json -o out", 0), &warning);
+    exits(&folder, "replay out", 0, &["Reproduced"]);
+    assert!(!exits(&own(2), "run x.json", 0, &[]).contains(NO_EFFECT));
+}
+
+#[test]
+fn a_range_of_seeds_in_the_base_that_replaces_a_seed_is_named() {
+    let folder = with_base(r#""seed": 50"#);
+    assert!(!exits(&folder, "validate x.json", 0, &[]).contains(NO_EFFECT));
+    folder.write("base.json", BASE.replace(r#""axes""#, r#""seeds": "1..2", "axes""#));
+    assert_line(&folder.screen("validate x.json", 0), &["seed ", NO_EFFECT]);
+}
+
+#[test]
+fn a_null_among_the_values_of_an_axis_is_named() {
+    for (axis, label) in [(r#""chaos": [null, ["crash"]]"#, "chaos"), (r#""w": [1, null, 2]"#, "w")] {
+        let folder = with_base(&format!(r#""sweep": {{ "axes": {{ {axis} }} }}"#));
+        exits(
+            &folder,
+            "run x.json",
+            0,
+            &[&format!("! sweep.axes.{label}: `null` is no value"), r#""label": "without""#],
+        );
+    }
+    let folder = with_base(r#""sweep": { "axes": { "w": [null, 1, 2] } }"#);
+    exits(&folder, "run x.json --where w=2 --where r=1", 0, &["W=2"]);
+    assert!(!exits(&folder, "validate base.json --set sweep.axes.r.values.0=null", 0, &[]).contains("null"));
+}
+
+#[test]
+fn a_conflict_with_the_base_names_it_and_the_way_out() {
+    let folder = with_base(r#""network": { "within_region": { "lognormal": { "p99": "5ms" } } }"#);
+    folder.refused_with("run x.json", 2, &["`sigma`", "base.json", r#"`"sigma": null`"#]);
+    folder.write("x.json", folder.read("x.json").replace(r#""p99""#, r#""sigma": null, "p99""#));
+    exits(&folder, "run x.json", 0, &[]);
+}
+
+#[test]
+fn shrink_points_a_seed_of_check_to_chaos() {
+    let folder = copy_of(&["verdicts"]);
+    exits(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
+    let said = exits(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+    assert!(!said.contains("add --chaos"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn replicas_that_differ_while_hints_wait_are_inconclusive() {
+    let (folder, check) = (copy_of(&["verdicts"]), "check no-settle.json --seeds 12..12");
+    exits(&folder, check, 3, &["convergence", "raise `settle`"]);
+    exits(&folder, &format!("{check} --set settle=10min"), 0, &[]);
+    // Without hints and repairs, no time would mend them.
+    let lasting =
+        "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
+    exits(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
+}
+
+#[test]
+fn an_axis_of_version_1_replaces_the_whole_object() {
+    let folder = copy_of(&["verdicts"]);
+    let notice = "in version 1";
+    let parts = ["sweep.axes.fault:", notice, "script.down.crash.nodes"];
+    assert_line(&folder.screen("run restart.json -o out", 0), &parts);
+    exits(&folder, "replay out", 0, &["Reproduced"]);
+    assert_line(&folder.screen("run restart.json --axis w=1 --where fault=restart", 0), &parts);
+    // The only replica keeps `"disk": "lost"`, so its writes are lost.
+    let one = "run restart.json --set sweep=null --set expect.0.where=null";
+    for command in [
+        "run restart.json --set version=2".to_string(),
+        format!("{one} --set script.down.crash=n1"),
+        format!("{one} --axis script.down.crash=n1,n2"),
+    ] {
+        assert!(!exits(&folder, &command, 1, &[]).contains(notice), "{command}");
+    }
+    folder.write("restart.json", folder.read("restart.json").replace(r#", "disk": "lost""#, ""));
+    assert!(!exits(&folder, "validate restart.json", 0, &[]).contains(notice));
+}
+
+#[test]
+fn results_of_0_11_replay_by_its_rule() {
+    let folder = folder(&[]);
+    copy(&crate::common::released("e9d9a48/short-forms"), folder.path());
+    exits(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
+}
+
+/// Paths with three values each that differ from their defaults. Some lie within others.
+fn fields() -> [(&'static str, [Json; 3]); 6] {
+    let think = |time: &str| json!({ "lognormal": { "median": time, "sigma": 0.5 } });
+    [
+        ("cluster.replication.r", [1, 3, 4].map(Json::from)),
+        ("cluster.replication", [1, 3, 4].map(|w| json!({ "n": 4, "w": w }))),
+        ("cluster.nodes", [5, 6, 7].map(Json::from)),
+        ("settle", ["1s", "2s", "3s"].map(Json::from)),
+        ("network.within_region", ["2ms", "3ms", "4ms"].map(think)),
+        ("network.within_region.lognormal.median", ["5ms", "6ms", "7ms"].map(Json::from)),
+    ]
+}
+
+fn leaves(path: &str, value: &Json) -> Vec<(String, Json)> {
+    match value {
+        Json::Object(fields) => fields.iter().flat_map(|(name, one)| leaves(&format!("{path}.{name}"), one)).collect(),
+        _ => vec![(path.into(), value.clone())],
+    }
+}
+
+/// A value that a file has, or one of its axes.
+struct Written {
+    file: u64,
+    axis: Option<String>,
+    /// All that it replaces.
+    path: &'static str,
+    leaf: (String, Json),
+}
+
+/// Writes `0.json`, which extends `1.json` and `2.json`.
+fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
+    let (mut written, mut axes) = (Vec::new(), Vec::new());
+    for file in 0..3 {
+        let mut json = json!({ "extends": format!("{}.json", file + 1) });
+        if file == 2 {
+            json = serde_json::from_str(&BASE.replace(r#""r": [1, 2]"#, "")).unwrap();
+            json["cluster"]["replication"] = json!({ "n": 4 });
+        }
+        for _ in 0..dice.between(0, 3) {
+            let (path, values) = dice.pick(&fields());
+            let mut add = |axis: Option<String>, value: &Json| {
+                written.extend(leaves(path, value).into_iter().map(|leaf| Written {
+                    file,
+                    axis: axis.clone(),
+                    path,
+                    leaf,
+                }));
+            };
+            if dice.between(0, 1) == 0 && !axes.contains(&path) {
+                axes.push(path);
+                values[..2].iter().for_each(|value| add(Some(path.into()), value));
+                json["sweep"]["axes"][path] = values[..2].into();
+            } else {
+                let value = dice.pick(&values);
+                add(None, &value);
+                *path.split('.').fold(&mut json, |json, step| &mut json[step]) = value;
+            }
+        }
+        // A later draw of one file may have replaced an earlier one.
+        let at = |path: &str| path.split('.').fold(&json, |json, step| &json[step]);
+        written.retain(|it| it.file != file || it.axis.is_some() || *at(&it.leaf.0) == it.leaf.1);
+        folder.write(&format!("{file}.json"), json.to_string());
+    }
+    written
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
+    let mut noticed = 0;
+    for seed in 0..300 {
+        let folder = folder(&[]);
+        let written = drawn_files(&mut Dice::new(seed), &folder);
+        let scenario = dynamo_sim::Scenario::load(folder.join("0.json")).unwrap();
+        let Ok(loaded) = load(scenario.source(), &[]) else { continue };
+        let runs: Vec<_> =
+            loaded.settings.iter().map(|it| serde_json::from_str::<Json>(&it.spec.to_string()).unwrap()).collect();
+        for Written { file, axis, leaf: (path, value), .. } in &written {
+            let is_run = runs.iter().any(|run| path.split('.').fold(run, |json, step| &json[step]) == value);
+            let replaces = |other: &&Written| {
+                let is_stronger =
+                    other.file < *file || other.file == *file && other.axis.is_some() && other.axis != *axis;
+                is_stronger && path.starts_with(if other.axis.is_some() { other.path } else { &other.leaf.0 })
+            };
+            if !is_run && !written.iter().any(|other| replaces(&other)) {
+                let named = axis.as_ref().unwrap_or(path);
+                let files = [0, 1, 2].map(|file| folder.read(&format!("{file}.json")));
+                assert!(
+                    loaded.notices.iter().any(|it| it.contains(named)),
+                    "{path} of {file}: {files:#?} {:?}",
+                    loaded.notices
+                );
+                noticed += 1;
+            }
+        }
+    }
+    assert!(noticed > 30, "only {noticed} values were replaced by a base");
+}

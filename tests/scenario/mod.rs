@@ -1,0 +1,19 @@
+//! Scenario files: their format, overrides, limits and error messages.
+
+mod axis_values;
+mod equivalent_forms;
+mod error_hints;
+mod error_messages;
+mod error_suggestions;
+mod extends;
+pub mod fuzz;
+mod ineffective_fields;
+mod limits;
+mod memory_estimate;
+mod overrides;
+mod schema;
+mod short_forms;
+mod short_paths;
+mod step_advice;
+mod switches;
+mod version_2;

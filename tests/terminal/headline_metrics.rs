@@ -1,0 +1,190 @@
+//! Screens and figures show the values that a scenario is about, and omit no harm or warning.
+
+use serde_json::json;
+
+use crate::common::{Folder, assert_line, copy, folder, one_line, printed, read, root};
+
+fn with(file: &str) -> Folder {
+    folder(&[("a.json", &read(root().join("tests/data").join(file)))])
+}
+
+fn screen(folder: &Folder, command: &str) -> String {
+    printed(&folder.command(command).env("COLUMNS", "100").output().expect("it runs"))
+}
+
+#[track_caller]
+fn assert_example(name: &str, has: &[&str], lacks: &[&str]) {
+    let said = folder(&[]).exits(&format!("run {name}"), 0, has);
+    assert!(!lacks.iter().any(|part| said.contains(part)), "{said}");
+}
+
+/// A get takes four legs of 1 ms and one access to a disk: 5, 10 or 50 ms.
+const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "duration": "3s",
+  "show": { "metrics": ["get.latency.mean"] },
+  "cluster": { "nodes": 3, "storage": { "read": "1ms", "write": "1ms", "workers": 4 } }, "network": { "within_region": "1ms" },
+  "clients": [ { "name": "app", "mix": { "get": 1 }, "arrival": { "open": { "rate": "10/s", "spacing": "even" } } } ],
+  "expect": [ { "metric": "get.success", "equals": 1 },
+    { "metric": "get.latency.mean", "where": { "disk": "46ms" }, "versus": { "where": { "disk": "1ms" } }, "close_to": 9, "within": 2 } ],
+  "sweep": { "seeds": 2, "axes": [ { "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "6ms", "46ms"] } ] } }"#;
+
+#[test]
+#[ignore = "slow"]
+fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values() {
+    let folder = folder(&[("a.json", DISKS)]);
+    let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
+    folder.exits("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
+    let said = folder.exits("run a.json -o out", 0, &parts);
+    folder.ok("plot out");
+    for text in [said, folder.read("figures/scorecard.svg")] {
+        assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
+    }
+    folder.exits("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
+}
+
+#[test]
+fn a_short_script_prints_its_operations_with_their_values() {
+    // The clocks of the paper's Figure 3.
+    assert_example(
+        "figure-3",
+        &["D3 {Sx: 2, Sy: 1} | D4 {Sx: 2, Sz: 1}", "D5 via Sx → ok {Sx: 3, Sy: 1, Sz: 1}"],
+        &["! "],
+    );
+    assert_example("ce-1-new-old-inversion", &["via A → v1", "via B → v0"], &["stale reads"]);
+    assert_example("ce-2-failed-write-visible", &["→ timeout", "violated, as expected"], &["not asserted"]);
+    assert_example("equal-stamps", &["get K via C → b (timestamp 1s)"], &["higher timestamp"]);
+    assert_example("e4-sibling-explosion", &["96 more"], &["#50 "]);
+}
+
+#[test]
+fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
+    let folder = folder(&[]);
+    let screen = folder.screen("run ce-6-same-coordinator -o out", 0);
+    assert_line(&screen, &["Lost writes: 1 with versions=vector_clock", "1 with versions=context_plus_one"]);
+    assert_line(&screen, &["collision", "vector clocks"]);
+    folder.ok("plot out --figure lost-writes");
+    assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
+    assert_example("buffer-lost", &["before the flush"], &[]);
+    assert_example("trace-replay", &[], &["were lost"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
+    assert_example(
+        "figure-8 --seeds 2 --set expect=null",
+        &["per_node strategy=one strategy=two strategy=three", " 1024 "],
+        &["more settings"],
+    );
+    assert_example("quorum-choice --seeds 1 --set expect=null", &["N=3 quorum=strict", "N=5 quorum=strict"], &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_numeric_axis_gets_a_plot_and_convergence_is_unknown_without_settle() {
+    let folder = with("slices/avail.json");
+    folder.ok("run a.json --seeds 1 --set duration=20s -o out");
+    folder.exits("plot out", 0, &["failed-operations-fraction-against-p.svg"]);
+    assert!(folder.read("figures/convergence.svg").contains("cannot tell"));
+    folder.ok("report out");
+    assert!(!folder.read("out.html").contains(r#""name":"convergence""#));
+}
+
+#[test]
+#[ignore = "slow"]
+fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
+    let folder = with("slices/uneven.json");
+    let drill = "drill a.json --force --set clients.app.arrival.open.rate=10/s";
+    let said = screen(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
+    let table: Vec<_> = said.lines().skip_while(|line| !line.starts_with("  none")).take(3).collect();
+    assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{said}");
+    assert!(said.lines().all(|line| line.chars().count() <= 100), "{said}");
+    let said = screen(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
+    assert!(said.starts_with("Deleted data can return"), "{said}");
+}
+
+#[test]
+fn the_unknown_field_rf_gets_the_suggestion_n() {
+    folder(&[]).refused("run smallest --set cluster.replication.rf=3", 2, "`cluster.replication.n`");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_figures_of_a_suite_and_of_a_second_sweep_have_names_of_their_own() {
+    let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
+    let scorecards = |command: &str| {
+        folder.ok(&format!("{command} --figure scorecard --format svg")).lines().map(String::from).collect::<Vec<_>>()
+    };
+    folder.ok("run a.json b.json -o suite");
+    let together = scorecards("plot suite");
+    assert!(together.len() == 2 && together[0] != together[1], "{together:?}");
+    assert_eq!([scorecards("plot suite/a"), scorecards("plot suite/b")].concat(), together);
+    folder.ok("run a.json");
+    assert_eq!(scorecards("plot results/a"), ["results/a/figures/scorecard.svg"]);
+    folder.ok("run a.json --set duration=4s");
+    let both = scorecards("plot results/a");
+    assert!(both.len() == 2 && both[0] == "results/a/figures/scorecard.svg" && both[0] != both[1], "{both:?}");
+}
+
+#[test]
+fn shards_of_a_released_example_merge_after_it_was_edited() {
+    let folder = folder(&[]);
+    copy(&crate::common::released("2e1e0a6/example-shard"), &folder.join("shard"));
+    folder.ok("merge clock-set-back shard -o out");
+    assert_eq!(folder.read("out/scenario.json"), folder.read("shard/scenario.json"));
+    assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));
+}
+
+/// The metric of each harm, and words of which a screen must have one.
+const HARM_WORDS: [(&str, &[&str]); 11] = [
+    ("lost.writes", &["were lost", "was lost", "lost write"]),
+    ("shadowed.writes", &["shadowed write", "under last write wins"]),
+    ("masked.writes", &["masked write"]),
+    ("lost.initial_values", &["initial value"]),
+    ("unreachable.writes", &["unreachable", "only on nodes"]),
+    ("lost.items", &["lost items", "merge"]),
+    ("stale.reads", &["were stale", "was stale", "stale read"]),
+    ("session.read_your_writes.violations", &["read-your-writes"]),
+    ("resurrected.items", &["came back"]),
+    ("divergent_keys.lasting", &["differed between replicas"]),
+    ("ops.failures.timeout", &[" timeout", "failed gets", "failed operation"]),
+];
+
+#[test]
+#[ignore = "slow"]
+fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
+    let (mut harms, mut warnings) = (std::collections::BTreeSet::new(), 0);
+    for number in 1..=30 {
+        let mut file = crate::results::harms::drawn(number);
+        // A fault without an effect voids the answer.
+        file["script"]
+            .as_array_mut()
+            .unwrap()
+            .push(json!({ "at": "1ms", "for": "1ns", "skew": { "nodes": "n4", "by": "1ms" } }));
+        let folder = folder(&[("plain.json", &file.to_string())]);
+        file["show"] = json!({ "metrics": ["get.count"] });
+        folder.write("shown.json", file.to_string());
+        folder.run("run plain.json -o one");
+        let summary = folder.json("one/summary.json");
+        let informs = |text| {
+            ["remark", "partial_quorum", "assumption", "unguaranteed", "unnoticed", "few_ineffective_faults"]
+                .iter()
+                .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|all| all.contains(text)))
+        };
+        for command in ["run plain.json", "run shown.json", "sweep plain.json --seeds 1", "sweep shown.json --seeds 1"]
+        {
+            let said = one_line(&printed(&folder.command(command).env("COLUMNS", "1000").output().unwrap()));
+            for (metric, words) in
+                HARM_WORDS.iter().filter(|(metric, _)| summary["metrics"][metric].as_f64() > Some(0.0))
+            {
+                assert!(words.iter().any(|words| said.contains(words)), "{metric} in {command}: {said}");
+                harms.insert(metric);
+            }
+            for notice in summary["notices"].as_array().unwrap().iter().filter(|text| !informs(text)) {
+                let start = String::from_iter(notice.as_str().unwrap().chars().take(25));
+                assert!(said.contains(&start), "{notice} in {command}: {said}");
+                warnings += 1;
+            }
+        }
+    }
+    assert!(harms.len() == HARM_WORDS.len() && warnings >= 4 * 30, "{harms:?}, {warnings} warnings");
+}

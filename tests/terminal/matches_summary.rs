@@ -1,0 +1,236 @@
+//! Screen, grid and figures have the numbers and the gaps of `summary.json`.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+use super::rows;
+use super::table_parser::{Entry, entries, outcome, window};
+use crate::common::{Folder, folder, root};
+
+const PERCENTILES: [&str; 3] = ["P50", "P99", "P99.9"];
+
+fn share(events: &Json, operations: &Json) -> Option<f64> {
+    Some(events.as_f64()? / operations.as_f64()?).filter(|share| share.is_finite())
+}
+
+fn operations<'a>(outcome: &'a Json, op: &str) -> &'a Json {
+    let mut all = outcome["operations"].as_array().into_iter().flatten();
+    all.find(|operations| operations["op"] == op.replace('-', "_")).unwrap_or(&Json::Null)
+}
+
+fn failed(operations: &Json) -> Option<f64> {
+    share(&operations["failed"], &operations["count"])
+}
+
+/// The number below a heading, or `Some(None)` for a gap; `None` for a heading of something else.
+fn stored(outcome: &Json, heading: &str, is_a_share: bool) -> Option<Option<f64>> {
+    Some(match heading.split_once(' ')? {
+        ("stale", "reads") => share(&outcome["stale"], &outcome["reads"]),
+        ("failed", "ops") => failed(outcome),
+        ("failed", op) if is_a_share => failed(operations(outcome, op.trim_end_matches('s'))),
+        ("failed", op) => operations(outcome, op.trim_end_matches('s'))["failed"].as_f64(),
+        (op, _) if failed(operations(outcome, op)) > Some(0.5) => None,
+        (op, "max") => operations(outcome, op)["max_ms"].as_f64(),
+        (op, stat) => {
+            operations(outcome, op)["latencies_ms"][PERCENTILES.iter().position(|name| *name == stat)?].as_f64()
+        }
+    })
+}
+
+/// A percentile with failures, which is infinite where they reach the tail.
+fn tail(outcome: &Json, op: &str, stat: &str) -> Option<f64> {
+    let own = operations(outcome, op);
+    let index = PERCENTILES.iter().position(|name| *name == stat)?;
+    let failed = failed(own)?;
+    if failed > [0.5, 0.01, 0.001][index] || failed > 0.01 && own["failed"].as_u64() >= Some(10) {
+        return Some(f64::INFINITY);
+    }
+    own[if failed > 0.0 { "with_failures_ms" } else { "latencies_ms" }][index].as_f64()
+}
+
+fn number(text: &str) -> Option<f64> {
+    let text = text.trim_end_matches([' ', '✓', '✗', '?', '*']);
+    let cell = Entry { text: text.into(), row: Default::default(), phase: String::new(), heading: String::new() };
+    if ["never", "none seen"].contains(&text) { Some(0.0) } else { cell.number() }
+}
+
+#[track_caller]
+fn assert_close(shown: Option<f64>, stored: Option<f64>, tolerance: f64, context: impl std::fmt::Display) {
+    let agree = match (shown, stored) {
+        (Some(shown), Some(stored)) => shown == stored || (shown - stored).abs() <= tolerance * shown.min(stored),
+        _ => shown == stored,
+    };
+    assert!(agree, "{shown:?} for {stored:?}: {context}");
+}
+
+/// The setting whose values begin the label of a row.
+fn setting(summary: &Json, label: &str) -> Option<usize> {
+    let label = format!("{} ", label.trim_start_matches(['✓', '✗', '?', ' ']));
+    let values = |setting: &Json| -> String {
+        setting["values"].as_object().unwrap().values().map(|value| format!("{} ", value.as_str().unwrap())).collect()
+    };
+    let matching =
+        summary["settings"].as_array()?.iter().map(values).enumerate().filter(|(_, own)| label.starts_with(own));
+    matching.max_by_key(|(_, values)| values.len()).map(|(setting, _)| setting)
+}
+
+/// Checks the ends of a collapsed cell, and returns the number of values that it stands for.
+fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
+    let unit = if cell.text.contains('%') { "%" } else { "" };
+    let settings = 0..summary["settings"].as_array().unwrap().len();
+    let outcomes = settings.map(|setting| outcome(summary, setting, window(&cell.phase), clients));
+    let values: Vec<_> = outcomes.filter_map(|outcome| stored(outcome, &cell.heading, unit == "%")).collect();
+    match cell.text.split_once('–') {
+        // A legend may happen to end below a heading.
+        _ if cell.text.len() >= 30 => return 0,
+        Some((min, max)) if !min.is_empty() => {
+            let numbers = values.iter().map(|value| value.unwrap());
+            assert_close(number(&format!("{min}{unit}")), numbers.clone().reduce(f64::min), 0.006, &cell.text);
+            assert_close(number(max), numbers.reduce(f64::max), 0.006, &cell.text);
+        }
+        _ => values.iter().for_each(|value| assert_close(number(&cell.text), *value, 0.006, &cell.text)),
+    }
+    values.len()
+}
+
+fn compare_table(screen: &str, summary: &Json) -> usize {
+    let has_one_setting = summary["settings"].as_array().is_none_or(|settings| settings.len() == 1);
+    let mut count = 0;
+    for cell in entries(screen) {
+        let mut outcomes = summary["outcomes"].as_array().into_iter().flatten();
+        let clients = if outcomes.any(|outcome| outcome["clients"] == cell.row[0]) { &cell.row[0] } else { "" };
+        if cell.is_collapsed() {
+            count += compare_range(&cell, clients, summary);
+            continue;
+        }
+        let own = match setting(summary, &cell.row[1]) {
+            _ if has_one_setting => outcome(summary, 0, window(&cell.row[1]), clients),
+            Some(setting) => outcome(summary, setting, window(&cell.phase), clients),
+            None => continue,
+        };
+        // A legend may happen to end below a heading.
+        if let Some(value) = stored(own, &cell.heading, cell.text.contains('%')).filter(|_| cell.text.len() < 30) {
+            assert_close(number(&cell.text), value, 0.006, format_args!("{cell:?}\n{screen}"));
+            count += 1;
+        }
+    }
+    count
+}
+
+/// For a sweep whose only axes are R and W, from 1 to 3.
+fn compare_grids(screen: &str, summary: &Json) -> usize {
+    let mut count = 0;
+    for grid in screen.split("\n  N=3, ").skip(1) {
+        let header: Vec<_> =
+            grid.lines().next().unwrap().split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
+        for r in 0..3 {
+            let of_w = |w: usize| outcome(summary, 3 * r + w, window(header[0]), "");
+            let mut harm = "stale reads";
+            for (heading, text) in header[1..].iter().zip(&rows(grid, &format!("R={}", r + 1))[0]) {
+                if heading.starts_with("failed") {
+                    harm = "failed ops";
+                }
+                if let Some((_, w)) = heading.split_once("W=") {
+                    let value = stored(of_w(w.parse::<usize>().unwrap() - 1), harm, true).unwrap();
+                    assert_close(number(text), value, 0.006, grid);
+                } else {
+                    let stat = heading.trim_start_matches("get ");
+                    let ms = |w| {
+                        if stat == "max" {
+                            stored(of_w(w), heading, true)?.or(Some(f64::INFINITY))
+                        } else {
+                            tail(of_w(w), "get", stat)
+                        }
+                    };
+                    let shown = if text.ends_with("fail") {
+                        Some(f64::INFINITY)
+                    } else {
+                        number(text.rsplit('–').next().unwrap())
+                    };
+                    assert_close(shown, (0..3).filter_map(ms).reduce(f64::max), 0.05, grid);
+                }
+                count += 1;
+            }
+        }
+    }
+    count
+}
+
+/// The window and the stored number that the label of a figure's point names, if the table has it.
+fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, panel: &str) -> Option<Option<f64>> {
+    let place = format!("{panel} {label}").to_lowercase();
+    let phases = [
+        ("before", "before"),
+        ("during the fault", "during"),
+        ("during faults", "during"),
+        ("after the fault", "after"),
+    ];
+    let phase = phases.iter().find(|(words, _)| place.contains(words)).map_or("all", |(_, phase)| phase);
+    let own = outcome(summary, setting, phase, "");
+    let label = label.rsplit(": ").next()?.to_lowercase();
+    let (subject, rest) = label.split_once(", ").unwrap_or((&label, ""));
+    let stat = rest.split(' ').next()?.to_uppercase();
+    let is_of_successes = figure == "scorecard" && !rest.contains("with failures");
+    match subject {
+        _ if own.is_null() || place.contains('"') || place.contains("median") => None,
+        "stale reads" => stored(own, subject, true),
+        // A column with a reason of failures, such as too few replicas, is a count.
+        "failed operations" if rest.is_empty() || rest.contains("whole run") || rest.contains("fault") => {
+            Some(failed(own))
+        }
+        "read latency" if is_of_successes => stored(own, &format!("get {stat}"), true),
+        "write latency" if is_of_successes => stored(own, &format!("put {stat}"), true),
+        "read latency" => Some(tail(own, "get", &stat)),
+        "write latency" => Some(tail(own, "put", &stat)),
+        _ => None,
+    }
+}
+
+fn compare_figures(place: &Folder, summary: &Json) -> usize {
+    if summary["settings"].as_array().is_none_or(|settings| settings.len() == 1) || summary["outcomes"].is_null() {
+        return 0;
+    }
+    let mut count = 0;
+    for figure in ["scorecard", "trade-off", "fault-trade-off", "fault-quorums"] {
+        // Not every sweep has each of them.
+        if !place.run(&format!("plot out --figure {figure} --format csv -o {figure}")).status.success() {
+            continue;
+        }
+        for (_, bytes) in place.files(figure) {
+            for point in csv::Reader::from_reader(&bytes[..]).deserialize::<BTreeMap<String, String>>() {
+                let point = point.unwrap();
+                let setting = point["setting"].parse().unwrap();
+                for (axis, label) in [("x", "x_label"), ("y", "y_label")] {
+                    let Some(value) = stored_for_label(summary, setting, figure, &point[label], &point["panel"]) else {
+                        continue;
+                    };
+                    let [shown, value] = [point[axis].parse().ok(), value].map(|ms| ms.filter(|ms| ms.is_finite()));
+                    assert_close(shown, value, 0.003, format_args!("{} {figure}: {point:?}", summary["scenario"]));
+                    count += 1;
+                }
+            }
+        }
+    }
+    count
+}
+
+/// Compares the screen and the figures of the results in `out`. Returns the numbers compared in tables and in figures.
+pub fn compare(place: &Folder, screen: &str) -> [usize; 2] {
+    let summary = place.json("out/summary.json");
+    let has_grids = screen.contains("\n    R=");
+    [if has_grids { 0 } else { compare_table(screen, &summary) }, compare_figures(place, &summary)]
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_phases_of_a_table_a_grid_and_their_figures_are_those_of_the_summary() {
+    for name in ["grid", "nrw"] {
+        let place = folder(&[]);
+        let screen =
+            place.ok(&format!("sweep {} -o out", root().join(format!("tests/data/claims/{name}.json")).display()));
+        let [in_table, in_figures] = compare(&place, &screen);
+        let in_grids = compare_grids(&screen, &place.json("out/summary.json"));
+        assert!(in_table + in_grids > 50 && in_figures > 150, "{in_table} {in_grids} {in_figures}");
+    }
+}

@@ -1,0 +1,183 @@
+//! The screens of runs, sweeps and drills begin with their answer, and are short.
+
+mod fault_windows;
+mod harm_causes;
+mod header;
+mod headline_metrics;
+mod headlines;
+mod labels;
+mod latency;
+mod layout;
+mod matches_summary;
+mod peer_timeouts;
+mod random_scenarios;
+mod recovery;
+mod request_counts;
+mod saturation_warnings;
+mod statistical_claims;
+mod suggested_commands;
+mod sweep_columns;
+mod sweep_order;
+mod table_parser;
+mod tail_warnings;
+mod warnings;
+
+use crate::common::{Folder, assert_line, copy, folder, one_line, root};
+use crate::results::mechanism_metrics::TOPICS;
+
+fn inputs() -> Folder {
+    let place = folder(&[]);
+    copy(&root().join("tests/data/screens"), place.path());
+    place
+}
+
+/// The screen of a command, which says `answer` and has so many lines at most.
+#[track_caller]
+fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
+    let screen = place.ok(command);
+    assert!(one_line(&screen).contains(answer), "{screen}");
+    assert!(
+        lines_beside_topics(&screen) <= lines && screen.lines().all(|line| line.chars().count() <= 100),
+        "{screen}"
+    );
+    screen
+}
+
+/// The length of a screen without its hints and mechanisms, of which each may wrap twice.
+fn lines_beside_topics(screen: &str) -> usize {
+    let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
+    let mut count = 0;
+    let mut wraps_left = 0;
+    for line in screen.lines() {
+        if is_topic(line) || ["More: ", "Tail: ", "Timeline: "].iter().any(|label| line.starts_with(label)) {
+            wraps_left = 2;
+        } else if wraps_left > 0 && line.starts_with("      ") {
+            wraps_left -= 1;
+        } else {
+            wraps_left = 0;
+            count += 1;
+        }
+    }
+    count
+}
+
+/// The cells of each row that begins with a label.
+fn rows<'a>(screen: &'a str, label: &str) -> Vec<Vec<&'a str>> {
+    let rows = screen.lines().filter_map(|line| line.trim_start().strip_prefix(label)?.strip_prefix("  "));
+    rows.map(|row| row.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect()).collect()
+}
+
+fn scorecard(place: &Folder) -> String {
+    place.ok("plot out --figure scorecard --format svg --text -o .");
+    place.read("scorecard.svg")
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
+    let (place, sweep) = (folder(&[]), "sweep curves --seeds 1 --set duration=200ms");
+    let screen = screen(&place, sweep, "N=3: stale reads", 30);
+    for r in 1..=5 {
+        let rows = rows(&screen, &format!("R={r}"));
+        assert_eq!(rows.len(), if r <= 3 { 2 } else { 1 }, "{screen}");
+        for (row, n) in rows.iter().rev().zip([5, 3]) {
+            assert!(row.len() == n + 1 && (1..=n).all(|w| (row[w - 1] == "never") == (r + w > n)), "{screen}");
+        }
+    }
+    assert!(!screen.contains("skipped") && !screen.contains("frontier"), "{screen}");
+    assert_eq!(place.ok("report results/curves --text --details").matches("note skipped").count(), 25 - 9);
+    // That N=5 does not fit four nodes is news.
+    place.exits(&format!("{sweep} --set cluster.nodes=4"), 0, &["skipped n=5, r=1, w=1", "24 more combinations"]);
+}
+
+/// Two runs of 6,000 gets have the 10,000 samples of a P99.9 only together. A get takes two messages of 1 ms if the
+/// coordinator's own copy is enough, and otherwise four.
+#[test]
+#[ignore = "slow"]
+fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {
+    let sweep = r#"sweep rw.json --seeds 2 --set cluster.storage=null --set cluster.nodes=3 --set duration=15s
+        --set network={"client":"1ms","within_region":"1ms"} --set sweep.axes.r.values=[1,2,3] --set sweep.axes.w.values=[1,2,3]"#;
+    let screen = inputs().ok(sweep);
+    assert!(screen.contains("get P99.9"), "{screen}");
+    assert_eq!([rows(&screen, "R=1")[0][3], rows(&screen, "R=2")[0][3]], ["2 ms", "4 ms"]);
+    assert_eq!(rows(&screen, "put P99"), [["2 ms", "4 ms", "4 ms"]]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_default_of_one_storage_worker_is_mentioned_where_it_matters() {
+    const SAID: &str = "1 storage worker (default)";
+    let (place, sweep) = (inputs(), "sweep rw.json --seeds 1 --set duration=200ms");
+    assert!(screen(&place, &format!("{sweep} -o out"), "9 settings", 20).contains(SAID));
+    place.ok("plot out --figure quorums --format svg --text -o .");
+    assert!(place.read("quorums.svg").contains("one storage worker"));
+    place.exits(&format!("{sweep} --format markdown"), 0, &[SAID, "```text N=3: stale reads"]);
+    let run = "run rw.json --set sweep=null --set duration=200ms";
+    place.exits(run, 0, &[SAID]);
+    let axis = r#"sweep.axes=[{"name":"k","path":"cluster.storage.workers","values":[1,2]}]"#;
+    for set in ["cluster.storage.workers=1", "cluster.storage=null", "store=cassandra-4.1", axis] {
+        assert!(!place.ok(&format!("{run} --set {set}")).contains(SAID), "{set}");
+    }
+}
+
+/// Of the ten sets of three owners, three have a majority on the side of two nodes, and seven on the other.
+#[test]
+fn each_group_of_clients_has_a_row_in_each_phase() {
+    let place = inputs();
+    let split = screen(&place, "run split.json", "No stale reads or lost writes.", 24);
+    for (group, expected) in [("minority", 70.0), ("majority", 30.0)] {
+        let failed: f64 = rows(&split, group)[1][1].trim_end_matches('%').parse().unwrap();
+        assert!((failed - expected).abs() < 5.0, "{split}");
+    }
+}
+
+#[test]
+fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
+    let place = inputs();
+    screen(&place, "run repair.json", "stale reads", 20);
+    let first = place.files("results/repair/run-1");
+    for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
+        let screen = place.ok(&format!("run repair.json --set duration={duration}"));
+        assert!(screen.contains(&format!("replay results/repair/{name}\n")), "{screen}");
+    }
+    place.refused("run repair.json --set duration=6s -o results/repair/run-1", 4, "--force");
+    assert_eq!(place.files("results/repair/run-1"), first);
+    place.ok("sweep smallest --seeds 2 --set duration=10ms");
+    place.exits("sweep smallest --seeds 2 --set duration=20ms", 0, &["plot results/smallest/sweep-2"]);
+    place.exits("sweep smallest --seeds 3 --set duration=20ms", 0, &["earlier results in results/smallest/sweep-2"]);
+}
+
+#[test]
+fn many_faults_are_summarized_and_the_details_have_each() {
+    let place = inputs();
+    let run = r#"run repair.json --set script=null --set failures.machine={"mtbf":"300ms","back_after":"50ms"} -o out"#;
+    let screen = one_line(&screen(&place, run, "repair: ", 24));
+    let faults = place.json("out/summary.json")["faults"].as_array().unwrap().len();
+    assert!(faults > 50 && screen.contains(&format!("random faults: {faults} machine failures")), "{screen}");
+    assert_eq!(place.ok("report out --text --details").matches("\n  fault ").count(), faults);
+}
+
+#[test]
+fn a_sweep_with_only_expectations_of_steps_gives_their_verdict() {
+    let scenario = r#"{ "version": 1, "cluster": { "nodes": 3 }, "script": [
+        { "name": "w", "at": "0s", "client": "a", "put": { "key": "K", "value": "v1" } },
+        { "name": "r", "at": "1s", "client": "a", "get": { "key": "K" }, "expect": { "values": ["v1"] } } ] }"#;
+    let place = folder(&[("s.json", scenario)]);
+    assert!(!screen(&place, "sweep s.json --seeds 3", "✓ s: all expectations passed", 10).contains('#'));
+    assert_line(&place.screen("sweep s.json --seeds 3 --set script.w.put.value=v2", 1), &["✗ s:", "step", "3 of 3"]);
+}
+
+/// Without a third of the nodes, the others' disks are 87 % busy instead of 58 %.
+#[test]
+#[ignore = "slow"]
+fn the_screen_of_drills_begins_with_the_worst_drill() {
+    let screen = screen(&inputs(), "drill busy.json node-pause=2s rack-down=20s none=5s", "Worst: rack-down.", 30);
+    assert!(one_line(&screen).contains("read P99 rises from"), "{screen}");
+}
+
+#[test]
+fn help_begins_with_examples_of_the_main_commands() {
+    let help = folder(&[]).ok("--help");
+    let commands = help.lines().take(6).filter_map(|line| line.strip_prefix("  dynamo-sim ")?.split(' ').next());
+    assert_eq!(Vec::from_iter(commands), ["run", "check", "sweep", "plot"]);
+}

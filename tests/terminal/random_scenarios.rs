@@ -1,0 +1,125 @@
+//! In drawn scenarios, the default screen has every phase and group in which clients were harmed or much slower.
+
+use std::collections::BTreeMap;
+
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use super::table_parser::{Entry, entries, window as phase};
+use crate::common::{Dice, Folder, folder, printed, search_size};
+
+fn scenario(dice: &mut Dice) -> Json {
+    let fault = dice.pick(&[
+        json!({ "crash": "n2" }),
+        json!({ "crash": ["n1", "n2"] }),
+        json!({ "pause": ["n3", "n4"] }),
+        json!({ "slow": { "nodes": ["n1", "n2"], "network": 20 } }),
+        json!({ "cut": [["n1", "n2", "client:a"], ["n3", "n4", "n5"]] }),
+        json!({ "link": { "from": "client:a", "to": "all", "slower": 8 } }),
+    ]);
+    let mut step = json!({ "at": "2s", "for": "2s" });
+    step.as_object_mut().unwrap().extend(fault.as_object().unwrap().clone());
+    let group = |name: &str, dice: &mut Dice| {
+        json!({ "name": name, "rate": "700/s", "keys": dice.pick(&[5, 500]), "timeout": dice.pick(&["40ms", "1s"]),
+            "mix": { "get": 4, "put": 1 } })
+    };
+    let clients: Vec<_> = ["a", "b", "c"][..dice.between(1, 3) as usize].iter().map(|name| group(name, dice)).collect();
+    let mut file = json!({ "version": 2, "duration": "6s", "clients": clients, "script": [step],
+        "cluster": { "nodes": 5, "replication": { "r": dice.between(1, 3), "w": dice.between(1, 3), "quorum": dice.pick(&["strict", "sloppy"]) } },
+        "network": { "within_region": { "exponential": { "mean": "1ms" } }, "client": "1ms" } });
+    match dice.between(0, 3) {
+        0 => {}
+        1 => file["sweep"] = json!({ "seeds": 2 }),
+        _ => file["sweep"] = json!({ "seeds": dice.between(1, 2), "axes": { "r": [1, 3] } }),
+    }
+    if dice.between(0, 5) == 0 {
+        file["script"] = json!([]);
+    }
+    file
+}
+
+/// By setting, window and group: each metric in each run, from `slices.csv`.
+type Stored = BTreeMap<[String; 3], BTreeMap<String, Vec<f64>>>;
+
+fn stored(place: &Folder) -> Stored {
+    let mut all = Stored::new();
+    for row in csv::Reader::from_path(place.join("long/slices.csv")).unwrap().deserialize::<BTreeMap<String, String>>()
+    {
+        let row = row.unwrap();
+        if !row["node"].is_empty() || !row["step"].is_empty() {
+            continue;
+        }
+        let key = [row.get("r").cloned().unwrap_or_default(), row["window"].clone(), row["client"].clone()];
+        all.entry(key).or_default().entry(row["metric"].clone()).or_default().extend(row["value"].parse::<f64>());
+    }
+    all
+}
+
+/// What the screen must have: a heading, and the least and the greatest value of a run.
+fn needed(own: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>) -> Vec<(String, f64, f64)> {
+    let ends = |all: &BTreeMap<String, Vec<f64>>, metric: &str| {
+        let values = || all.get(metric).into_iter().flatten().copied();
+        values().reduce(f64::min).zip(values().reduce(f64::max))
+    };
+    let mut all: Vec<_> =
+        ends(own, "stale.fraction").map(|(least, most)| ("stale reads".into(), least, most)).collect();
+    for op in ["get", "put"] {
+        let Some((worst, best)) = ends(own, &format!("{op}.success")) else { continue };
+        all.push((format!("failed {op}s"), 1.0 - best, 1.0 - worst));
+        let [p99, usual] = [own, healthy].map(|all| ends(all, &format!("{op}.latency_ok.p99")));
+        let raised = p99.filter(|(least, _)| worst > 0.5 && usual.is_some_and(|(_, usual)| *least >= 2.0 * usual));
+        all.extend(raised.map(|(least, most)| (format!("{op} P99"), least, most)));
+    }
+    all.retain(|(.., most)| *most > 0.0);
+    all
+}
+
+fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, least, most): &(String, f64, f64)) -> bool {
+    screen.iter().filter(|one| one.heading == *heading).any(|one| {
+        let is_of_a_group = ["a", "b", "c"].contains(&&one.row[0][..]);
+        let is_there = if setting.is_empty() {
+            phase(&one.row[1]) == window
+        } else {
+            one.row[1] == *setting && phase(&one.phase) == window
+        };
+        // A few failures of a single run are given as a count.
+        let is_count = heading.starts_with("failed") && !one.text.contains('%');
+        let is_right = |value: f64| {
+            if is_count { value >= 1.0 && *most < 0.001 } else { (0.98 * least..=1.02 * most).contains(&value) }
+        };
+        is_there && (if is_of_a_group { &one.row[0][..] } else { "" }) == group && one.number().is_some_and(is_right)
+    })
+}
+
+/// Returns how many numbers it has looked for.
+fn check(seed: u64) -> usize {
+    let file = scenario(&mut Dice::new(seed));
+    let place = folder(&[("s.json", &file.to_string())]);
+    let wide = printed(&place.run("run s.json -o out"));
+    place.ok("sweep s.json --long -o long -q");
+    let styled = dynamo_sim::Results::open(place.join("out")).unwrap().text(80);
+    let narrow = String::from_iter(
+        styled.split('\u{1b}').enumerate().map(|(at, it)| if at == 0 { it } else { it.split_once('m').unwrap().1 }),
+    );
+    let (all, has_fault, mut count) = (stored(&place), file["script"] != json!([]), 0);
+    for (screen, width) in [(wide, 100), (narrow, 80)] {
+        assert!(screen.lines().all(|line| line.chars().count() <= width), "{screen}");
+        let entries = entries(&screen);
+        let windows = if has_fault { &["before", "during", "after"][..] } else { &["all"] };
+        for (key, own) in all.iter().filter(|(key, _)| windows.contains(&&key[1][..])) {
+            for number in needed(own, &all[&[key[0].clone(), windows[0].into(), String::new()]]) {
+                assert!(has(&entries, key, &number), "seed {seed}: {key:?} lacks {number:?}\n{file}\n{screen}");
+                count += 1;
+            }
+        }
+    }
+    count
+}
+
+#[test]
+#[ignore = "slow: a search"]
+fn many_drawn_screens_have_every_harmed_phase_and_group() {
+    let screens = search_size(20, 80);
+    let count = (0..screens).into_par_iter().map(check).sum::<usize>();
+    assert!(count > search_size(140, 1_000), "{count}");
+}

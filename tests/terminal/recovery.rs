@@ -1,0 +1,67 @@
+//! A run that ends before the cluster has recovered says so.
+
+use crate::common::{Folder, SHOP, assert_line, folder, has_line};
+use crate::results::mechanism_metrics::assert_sync_state;
+
+const TOO_SOON: &str = "load ends";
+
+/// Whether a run warns that its load ends before the recovery from the step `down`.
+#[track_caller]
+fn warns(place: &Folder, command: &str) -> bool {
+    let screen = place.screen(command, 0);
+    has_line(&screen, &[TOO_SOON, "recovered", "`down`"])
+}
+
+#[test]
+#[ignore = "slow"]
+fn choose_warns_if_the_load_ends_before_the_cluster_has_recovered() {
+    const CHEAPEST: &str = "✓ N=3 R=1 W=1";
+    let place = folder(&[("shop.json", SHOP)]);
+    let choose = "choose shop.json --require stale.fraction<0.5% --budget 10 --set cluster.replication.n=3";
+    let screen = place.screen(choose, 0);
+    assert_line(&screen, &[CHEAPEST]);
+    assert_line(&screen, &["! ", TOO_SOON, "recovered", "`down`"]);
+    place.ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
+    assert!(place.read("choose-scorecard.svg").contains("recovered"));
+    // The node that returns lacks the writes of half a second, and R=1 reads it.
+    let said = place.exits(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
+    assert!(!said.contains(CHEAPEST) && !said.contains(TOO_SOON), "{said}");
+}
+
+#[test]
+fn a_fault_has_recovered_when_it_is_over_and_its_hints_are_delivered() {
+    let place = folder(&[("shop.json", SHOP)]);
+    let says = |set: &str| warns(&place, &format!("run shop.json --force {set}"));
+    let hints = r#"--set cluster.replication.quorum=sloppy --set cluster.hints={"scan_every":"4s"}"#;
+    assert!(says("") && says("--set script.down.for=1h"), "it is not over");
+    assert!(says(&format!("{hints} --set duration=2050ms")), "hints wait for the next scan");
+    assert!(!says(&format!("{hints} --set duration=11s")), "two scans have passed");
+    assert!(!says(&format!("{hints} --set script.down.for=null")), "it is meant to stay");
+}
+
+#[test]
+fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
+    let place = folder(&[("shop.json", SHOP)]);
+    let run = "run shop.json --force --set cluster.read_repair=off --set cluster.hints=off";
+    let repair = r#"--set cluster.anti_entropy={"every":"10s"}"#;
+    for (settle, repair, state) in [
+        ("1ms", repair, "catching_up"),
+        ("5min", repair, "caught_up"),
+        ("5min", "--set cluster.anti_entropy=off", "stalled"),
+    ] {
+        let screen = place.ok(&format!("{run} --set settle={settle} {repair} -o out"));
+        assert_sync_state(&place.json("out/summary.json"), &screen, state);
+    }
+}
+
+#[test]
+fn a_load_that_ends_just_after_a_fault_has_not_met_its_stale_copies() {
+    let scenario = r#"{ "version": 2, "duration": "2200ms", "clients": [{ "rate": "500/s", "keys": 200 }],
+      "cluster": { "nodes": 3, "hints": "off", "replication": { "r": 1, "w": 1, "quorum": "strict" } },
+      "script": [{ "name": "down", "at": "500ms", "for": "1500ms", "cut": { "between": ["n1", ["n2", "n3"]] } }] }"#;
+    let place = folder(&[("x.json", scenario)]);
+    let says = |set: &str| warns(&place, &format!("run x.json --force {set}"));
+    assert!(says(""));
+    assert!(!says("--set duration=4s"), "the load goes on");
+    assert!(!says("--set r=2 --set w=2"), "no read is stale");
+}

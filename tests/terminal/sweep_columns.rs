@@ -1,0 +1,110 @@
+//! Without `show`, a sweep has a column for each mechanism that an axis sets.
+
+use rayon::prelude::*;
+use serde_json::json;
+
+use super::inputs;
+use super::table_parser::entries;
+use crate::common::{folder, one_line, printed};
+use dynamo_sim::measure::Metric;
+
+/// A field of each mechanism, with two values, a further override, and the metric that it changes.
+const FIELDS: [(&str, &str, &str, &str); 15] = [
+    ("cluster.ring.random_tokens.per_node", "1,64", "script=[]", "imbalance.requests"),
+    ("cluster.nodes", "4,12", r#"script=[{"at":"2s","leave":"n2"}]"#, "movement.reassigned"),
+    ("cluster.replication.r", "1,3", "", "stale_reads"),
+    ("cluster.replication.w", "1,3", "", "put.latency_ok.p50"),
+    ("cluster.replication.quorum", "strict,sloppy", "cluster.replication.w=3", "failed_operations"),
+    (
+        "cluster.versioning",
+        "dotted,last_write_wins",
+        r#"clients.0={"rate":"400/s","keys":2,"mix":{"get":1,"update":1}}"#,
+        "siblings.when_found",
+    ),
+    ("cluster.versioning.vector_clock.max_entries", "1,10", "clients.0.keys=2", "clock.entries.max"),
+    ("cluster.read_repair", "off,on", "cluster.hints=off", "read_repair.total.writes"),
+    ("cluster.hints.scan_every", "1s,10s", "cluster.anti_entropy=off", "sync.time"),
+    ("cluster.hints.window", "1s,1h", "", "hints.total.past_window"),
+    ("cluster.anti_entropy.every", "200ms,2s", "cluster.hints=off", "sync.time"),
+    ("cluster.anti_entropy.depth", "2,10", "cluster.hints=off", "anti_entropy.total.hashes"),
+    ("cluster.membership.gossip_every", "200ms,2s", r#"script=[{"at":"2s","leave":"n2"}]"#, "gossip.convergence.time"),
+    ("cluster.membership.fan_out", "1,3", "", "gossip.messages"),
+    ("cluster.detector.phi.threshold", "1,8", "cluster.membership.gossip_every=200ms", "detection.latency.mean"),
+];
+
+#[test]
+#[ignore = "slow"]
+fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
+    let file = json!({ "version": 2, "duration": "10s", "settle": "30s",
+        "cluster": { "nodes": 6, "replication": { "r": 1, "w": 1 }, "anti_entropy": { "every": "1s" } },
+        "network": { "within_region": { "exponential": { "mean": "5ms" } } },
+        "clients": [{ "rate": "200/s", "keys": 200, "mix": { "get": 1, "put": 1 } }],
+        "script": [{ "at": "2s", "for": "6s", "crash": "n2" }] });
+    let missing = FIELDS.into_par_iter().filter_map(|(field, values, set, metric)| {
+        let place = folder(&[("s.json", &file.to_string())]);
+        let set = if set.is_empty() { String::new() } else { format!("--set {set}") };
+        let screen = printed(&place.run(&format!("sweep s.json --seeds 2 --axis {field}={values} {set} -o out")));
+        let heading =
+            [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
+        let is_shown = match heading.iter().find(|(own, _)| *own == metric) {
+            Some((_, heading)) => {
+                let cells: Vec<_> =
+                    entries(&screen).into_iter().filter(|one| one.heading == *heading && !one.is_collapsed()).collect();
+                cells.chunks(2).any(|two| two[0].text != two[1].text)
+            }
+            None => {
+                let (summary, label) = (place.json("out/summary.json"), Metric::from_path(metric).unwrap().label());
+                let mut columns = summary["mechanisms"].as_array().into_iter().flatten();
+                columns.any(|one| one["of"] == metric && one["cells"][0] != one["cells"][1])
+                    && label.split(' ').all(|word| screen.contains(word))
+            }
+        };
+        (!is_shown).then(|| format!("{field}:\n{screen}"))
+    });
+    assert_eq!(missing.collect::<Vec<_>>().join("\n"), "");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_of_the_detector_has_the_time_to_detect() {
+    let place = inputs();
+    let screen = place.ok("sweep detector.json --seeds 2 -o out");
+    assert!(screen.contains("mean time to detect") && screen.contains("healthy nodes"), "{screen}");
+    assert!(
+        printed(&place.run("plot out --format svg")).contains("look first at scorecard, detection-latency-mean-ms")
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn sweeps_of_repair_tokens_and_load_show_their_answers() {
+    let place = inputs();
+    let screen = printed(&place.run("sweep anti-entropy.json -o repair"));
+    assert!(screen.contains("time to sync") && screen.contains(" not by background repair "), "{screen}");
+    let screen = one_line(&place.ok("sweep tokens.json --seeds 2 -o tokens"));
+    assert!(screen.contains("request imbalance"), "{screen}");
+    let screen = place.ok("sweep rates.json --set duration=2s -o rates");
+    assert!(screen.contains("throughput"), "{screen}");
+}
+
+/// Of about 4,000 acknowledged writes, 28 are lost and 765 more are shadowed.
+#[test]
+fn shadowed_writes_have_a_column_beside_the_lost_ones() {
+    let screen = one_line(&inputs().ok("sweep skew.json"));
+    assert!(screen.contains("19.8% 0.698%"), "{screen}");
+}
+
+#[test]
+fn an_axis_that_changes_no_run_gets_a_notice() {
+    let place = folder(&[(
+        "s.json",
+        r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "100/s" }] }"#,
+    )]);
+    let screen = one_line(&place.ok("sweep s.json --axis network.between_regions=1ms,100ms --axis r=1,2 --seeds 2"));
+    assert!(
+        screen.contains("the axis between_regions changes no run") && !screen.contains("axis r changes"),
+        "{screen}"
+    );
+    let ring = "sweep s.json --set clients=[] --axis cluster.ring.random_tokens.per_node=1,64 -o ring";
+    assert!(!place.ok(ring).contains("changes no run"), "no event differs, but the ring does");
+}

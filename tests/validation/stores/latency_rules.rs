@@ -1,0 +1,73 @@
+//! Rules of the stores and their drivers that decide a latency.
+
+use crate::common::measurement_files;
+
+fn metric(run: &str, name: &str) -> f64 {
+    let place = measurement_files();
+    place.ok(&format!("run {run} -o out"));
+    place.json("out/summary.json")["metrics"][name].as_f64().unwrap()
+}
+
+/// A hedge after 2 or 3 ms, a round trip of 0.5 ms each for it and for the client, and a read of up to 2 ms.
+#[test]
+#[ignore = "slow"]
+fn scylladb_keeps_hedging_early_beside_a_slow_disk() {
+    for factor in [30, 100] {
+        let p99 = metric(&format!("scylla-slow.json --set script.slow.slow.storage={factor}"), "get.latency.p99_ms");
+        assert!((3.5..6.5).contains(&p99), "{p99} ms with a disk {factor} times slower");
+    }
+}
+
+#[test]
+fn each_driver_waits_as_long_as_it_does_by_default() {
+    measurement_files().ok("run java-3.json");
+    for store in ["cassandra-4.1", "scylladb-6"] {
+        let run = format!("java-3.json --set store={store} --set expect=[] --set script.gc.for=15s --set duration=20s");
+        for (driver, timeout_ms) in [("java-4", 2e3), ("java-3", 12e3), ("python", 10e3)] {
+            let run = format!("{run} --set clients.app.failures_known.by_effects.driver={driver}");
+            assert_eq!(metric(&run, "put.latency.max_ms"), timeout_ms, "{run}");
+        }
+        assert_eq!(metric(&format!("{run} --set clients.app.timeout=2s"), "put.latency.max_ms"), 2e3);
+    }
+}
+
+#[test]
+fn import_names_the_timeout_that_it_assumes_for_clients() {
+    let command = "import raised-timeouts.yaml -o x.json";
+    measurement_files().exits(command, 0, &["client timeout 2s", "--set clients.app.timeout="]);
+    assert!(
+        !measurement_files()
+            .exits(&format!("{command} --set clients.app.timeout=12s"), 0, &[])
+            .contains("client timeout")
+    );
+}
+
+#[test]
+fn a_disk_error_stops_the_node_with_best_effort_too() {
+    let place = measurement_files();
+    place.write("c.yaml", "num_tokens: 16\ndisk_failure_policy: best_effort\n");
+    place.exits("import c.yaml --rate 100/s -o x.json", 0, &["best_effort"]);
+    let fault =
+        r#"--set script=[{"at":"6s","disk_error":{"nodes":"n1","on":"read"}}] --set expect=["get.success>99%"]"#;
+    for store in ["cassandra-4.1", "scylladb-6"] {
+        place.ok(&format!("run x.json {fault} --set store={store} -o {store}"));
+    }
+}
+
+/// The coordinator stores its copy first, so a put waits for two vnodes in turn. A read takes 5 ms, and a write 1 ms.
+#[test]
+fn riak_reads_the_old_object_before_it_writes() {
+    for (set, ms) in [
+        ("seed=1", 12.0),
+        ("cluster.versioning=newest_sibling", 12.0),
+        ("cluster.versioning=last_write_wins", 2.0),
+        ("cluster.versioning=last_write_wins --set cluster.storage.reads_before_writes=true", 12.0),
+        ("clients.app.keys=new", 2.0),
+        ("clients.app.keys=new --set cluster.storage.keys_in_memory=false", 12.0),
+    ] {
+        let run = format!("riak-put.json --set network.within_region=0s --set {set}");
+        let median = metric(&run, "put.latency.p50_ms");
+        assert!((median - ms).abs() < 0.1, "{median} ms with {set}");
+    }
+    measurement_files().ok("check riak-put.json --seeds 3");
+}

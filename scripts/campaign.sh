@@ -71,6 +71,6 @@ campaign "capacities" "$seeds" \
     'cluster.nodes=[{"name":"n1","capacity":2},{"name":"n2","capacity":0.5},{"name":"n3"},{"name":"n4","capacity":2},{"name":"n5"},{"name":"n6","capacity":0.5}]'
 
 # Five thousand seeds beside an observer that forgets nothing.
-cargo test --quiet --test suite judge_watched:: -- --ignored || failed=1
+scripts/test.sh --quiet --test suite observer_independence:: -- --ignored || failed=1
 
 exit $failed

@@ -6,4 +6,4 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export FUZZ_SECONDS="${1:-600}" FUZZ_SEED="${2:-$RANDOM}" RUST_BACKTRACE=0
 echo "seed $FUZZ_SEED"
-exec nice -n 19 cargo test --test suite input::fuzz:: -- --test-threads 4
+exec nice -n 19 scripts/test.sh --test suite data_files::fuzz:: -- --test-threads 4

@@ -4,4 +4,4 @@
 #   scripts/fuzz.sh [CASES]     20000 unless given
 set -euo pipefail
 cd "$(dirname "$0")/.."
-PROPTEST_CASES="${1:-20000}" RUST_BACKTRACE=0 exec cargo test --profile bench --test suite fuzz::
+PROPTEST_CASES="${1:-20000}" RUST_BACKTRACE=0 exec scripts/test.sh --profile bench --test suite fuzz::

@@ -88,7 +88,7 @@ fan_out() {
 
 # Nines beside known values, and what racks and regions buy.
 nines() {
-  cargo test --test suite nines::known::reference -- --ignored
+  scripts/test.sh --test suite nines::exact_values::reference -- --ignored
   cargo run --release --quiet -- nines racks-and-regions --quiet --out "$work/nines"
   keep "$work/nines/nines-against-copies.svg"
 }
@@ -98,11 +98,11 @@ for page in "$@"; do
     # The program plays the ledger, so that its test needs no release build of its own.
     ledger)
       cargo build --release --quiet
-      FULL_SEARCHES=1 DYNAMO_SIM=$PWD/target/release/dynamo-sim cargo test --test suite ledger:: -- --ignored
+      FULL_SEARCHES=1 DYNAMO_SIM=$PWD/target/release/dynamo-sim scripts/test.sh --test suite ledger:: -- --ignored
       ;;
-    pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
-    error-rates) cargo test --test suite error_rates:: -- --ignored ;;
-    fit) cargo test --test suite fit::reference -- --ignored ;;
+    pbs | intervals) scripts/test.sh --profile bench --test suite "$page::" -- --ignored ;;
+    error-rates) scripts/test.sh --test suite error_rates:: -- --ignored ;;
+    fit) scripts/test.sh --test suite fit::reference -- --ignored ;;
     figure | scorecard | cart | course | fan_out | paper | nines) "$page" ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)

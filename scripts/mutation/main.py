@@ -19,9 +19,10 @@ PROGRAM = WORK / "target/debug/dynamo-sim"
 CORE = "src/core/lib.rs"
 WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/judge", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
-TESTS = [f"protocol::{name}::" for name in ("mechanisms", "relations", "steps", "load", "overload", "unfinished")]
-TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::"]
-TESTS += ["commands::drills::table::"]
+TESTS = [f"protocol::{name}::" for name in ("mechanisms", "metamorphic", "script_steps", "load", "overload")]
+TESTS += ["protocol::in_flight_operations::", "protocol::rare_branches::", "checker::", "results::harms::"]
+TESTS += [f"commands::check::{name}::" for name in ("exhaustive", "exit_status", "random_scenarios")]
+TESTS += ["results::metrics::", "commands::sweep::shards_and_resume::", "commands::drill::table::"]
 # These take seconds, so they come first.
 QUICK_TESTS = ["validation::metrics::", "validation::pbs::", "commands::predict", "commands::nines::"]
 CPU_SECONDS_OF_TESTS = 800
@@ -122,6 +123,12 @@ def first_failing_test(command: list[str], mutant: int | None, slow: set[str]) -
     return "runs out of time or memory" if tests.returncode else None
 
 
+def unmatched_filters(suite: str) -> list[str]:
+    """The filters that select no test, for example because a module has moved."""
+    names = subprocess.run([suite, "--list"], capture_output=True, text=True, check=True).stdout
+    return [pattern for pattern in QUICK_TESTS + TESTS if pattern not in names]
+
+
 def failing_test(programs: dict[str, str], mutant: int | None) -> str | None:
     """The first test that fails: of the quick tier, or else of the same modules' slow tier."""
     suite = programs["suite"]
@@ -154,6 +161,8 @@ def main() -> None:
         print("\n".join(f"{number:4} {site}" for number, site in sample.items()))
         return
     programs = build(sample)
+    if unmatched := unmatched_filters(programs["suite"]):
+        sys.exit(f"no test matches {', '.join(unmatched)}")
     if failure := failing_test(programs, None):
         sys.exit(f"a test fails without a mutation: {failure}")
     ends = [end for end in STAGES if end < options.seeds] + [options.seeds]

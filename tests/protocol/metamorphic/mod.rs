@@ -1,7 +1,7 @@
 //! Tests that need no expected value: relations between two runs, bounds that any run obeys, and pure functions against
 //! their definitions. Inputs are drawn from seeds, and a failure prints its scenario.
 //!
-//! `RELATIONS_TIMES=10 cargo test relations:: -- --include-ignored` draws ten times as many.
+//! `RELATIONS_TIMES=10 cargo test metamorphic:: -- --include-ignored` draws ten times as many.
 
 mod bounds;
 mod fault_tolerance;

@@ -102,7 +102,7 @@ fn pages_show_what_the_program_prints() {
     });
     assert!(
         wrong.is_empty(),
-        "{}\nrenew them: UPDATE_GOLDEN=1 cargo test readme:: -- --include-ignored",
+        "{}\nrenew them: UPDATE_GOLDEN=1 cargo test manual:: -- --include-ignored",
         wrong.join("\n")
     );
 }

@@ -81,7 +81,7 @@ fn the_table_of_modelling_gaps_in_the_manual_is_current() {
     let (before, rest) = page.split_once("<!-- gaps -->\n").unwrap();
     let after = &rest[rest.find("<!-- end -->").unwrap()..];
     let page = format!("{before}<!-- gaps -->\n{}{after}", Store::table_of_gaps());
-    assert_golden("docs/reference/gaps.md", &page, "UPDATE_GOLDEN=1 cargo test stores::operated -- --include-ignored");
+    assert_golden("docs/reference/gaps.md", &page, "UPDATE_GOLDEN=1 cargo test stores::known_mismatches -- --include-ignored");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! How many operations succeed during the worst fault.
+//! Plots the success rate of each setting during its worst fault.
 
 use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
 use super::settings::{Setting, Settings};
@@ -9,21 +9,21 @@ use crate::results::numbers::{Cell, Statistic};
 
 const RECOVERY: &str = "recovery";
 
-/// The window of a fault in which a success rate is lowest, and that rate.
+/// Returns the fault window with the lowest success rate, and that rate.
 fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cell)> {
     setting.numbers.worst_window(&Metric::from_path(column)?, setting.number)
 }
 
-/// The operations that fail during one fault.
+/// The failure rate of operations during one fault.
 pub struct Failures<'a> {
     window: &'a str,
     pub share: f64,
     pub interval: Option<(f64, f64)>,
-    /// Whether the share is pooled over all runs, rather than taken from the median run.
+    /// Whether the rate is pooled over all runs, rather than taken from the median run.
     pub is_pooled: bool,
 }
 
-/// The success rate during the only fault; `None` if there are several, or if no operation ran then.
+/// Returns the success rate during the only fault, or `None` if there are several or no operation ran during it.
 pub(super) fn success_during_single_fault(setting: &Setting) -> Option<Cell> {
     if !setting.numbers.has_single_fault() {
         return None;
@@ -32,7 +32,7 @@ pub(super) fn success_during_single_fault(setting: &Setting) -> Option<Cell> {
     success.value.is_ok().then_some(success)
 }
 
-/// The failures during the worst fault.
+/// Returns the failure rate during the worst fault.
 pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
     let (window, success) = match success_during_single_fault(setting) {
         Some(success) => ("during", success),
@@ -42,7 +42,7 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
     Some(Failures { window, share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }
 
-/// A scenario may name windows, and have no fault.
+/// Says "window" instead of "fault" if the scenario names windows but has no fault.
 fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
     if settings.into_iter().any(|setting| setting.windows.contains(&"during") || setting.numbers.parts.is_disturbed) {
         "during the worst fault"
@@ -51,7 +51,7 @@ fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'sta
     }
 }
 
-/// A phrase that says when the [`worst_failures`] of these settings happen.
+/// Returns a phrase for when the [`worst_failures`] of `settings` occur.
 pub fn fault_words(settings: &[&Setting]) -> String {
     let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.share > 0.0);
     match &distinct(failing.map(|worst| worst.window))[..] {
@@ -60,7 +60,7 @@ pub fn fault_words(settings: &[&Setting]) -> String {
     }
 }
 
-/// A figure of each setting's success rate in its worst window.
+/// Plots each setting's success rate in its worst window.
 pub fn availability(settings: &Settings) -> Option<Figure> {
     let y = settings.as_axis()?;
     let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
@@ -69,34 +69,34 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
 
     let mut has_recovery = false;
     let mut rates = Vec::new();
-    let mut drawn: Vec<Series> = Vec::new();
+    let mut all_series: Vec<Series> = Vec::new();
     for (color, op) in OPERATIONS.iter().enumerate() {
         let column = format!("{op}.success");
         let mut points = Vec::new();
-        for (at, setting) in settings.list.iter().enumerate() {
+        for (row, setting) in settings.list.iter().enumerate() {
             let Some((window, rate)) = worst_window(setting, &column) else { continue };
             let Some((x, x_interval)) = rate.estimate() else { continue };
             rates.push(rate);
-            let place = (x, at as f64);
+            let position = (x, row as f64);
             has_recovery |= window == RECOVERY && x < 1.0;
-            // A dot is labelled with its window only if a noticeable share of operations failed.
-            let is_worth_it = only_fault != Some(window)
+            // Label a dot with its window only if a noticeable fraction of operations failed.
+            let needs_label = only_fault != Some(window)
                 && window != "during"
                 && x < 0.999
-                && !has_label_nearby(&drawn, place, window);
-            let label = is_worth_it.then(|| window.to_string());
-            points.push(Point { x, y: at as f64, x_interval, label, ..setting.point() });
+                && !has_label_nearby(&all_series, position, window);
+            let label = needs_label.then(|| window.to_string());
+            points.push(Point { x, y: row as f64, x_interval, label, ..setting.point() });
         }
         if points.is_empty() {
             continue;
         }
         // An update is a get followed by a put, so its points may duplicate a series that is already drawn.
-        let is_seen = drawn.iter().any(|series| coordinates(&series.points) == coordinates(&points));
-        if !is_seen {
-            drawn.push(series(plural(op), color, SeriesStyle::Dots, points));
+        let is_duplicate = all_series.iter().any(|series| coordinates(&series.points) == coordinates(&points));
+        if !is_duplicate {
+            all_series.push(series(plural(op), color, SeriesStyle::Dots, points));
         }
     }
-    if drawn.is_empty() {
+    if all_series.is_empty() {
         return None;
     }
 
@@ -110,15 +110,15 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     const RARE: &str = "Over whole runs, some settings fail in fewer than half of the seeds, which a median hides; \
                         see the figure `failures`.";
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
-    let rare = rates.iter().any(|rate| rate.statistic == Statistic::Median)
+    let has_rare_failures = rates.iter().any(|rate| rate.statistic == Statistic::Median)
         && failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
     let mut notes = Vec::new();
     if only_fault.is_none()
-        && let Some(window) = take_shared_label(&mut drawn)
+        && let Some(window) = take_shared_label(&mut all_series)
     {
         notes.push(format!("All marks below 99.9% are of the time {}.", window_words(&window)));
     }
-    if rare {
+    if has_rare_failures {
         notes.push(RARE.into());
     }
 
@@ -128,27 +128,27 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         title,
         about: settings.subtitle_with_keys(&settings.description(&rates)),
         x: Axis { most: Some(1.0), ..x },
-        panels: vec![Panel { title: String::new(), y, series: drawn }],
+        panels: vec![Panel { title: String::new(), y, series: all_series }],
         shades: Vec::new(),
         notes,
     })
 }
 
-/// Removes the labels of the dots if they are all the same, and returns that label.
-fn take_shared_label(drawn: &mut [Series]) -> Option<String> {
-    let labels = drawn.iter().flat_map(|series| &series.points).filter_map(|point| point.label.as_deref());
+/// If all dot labels are equal, removes them and returns the shared label.
+fn take_shared_label(all_series: &mut [Series]) -> Option<String> {
+    let labels = all_series.iter().flat_map(|series| &series.points).filter_map(|point| point.label.as_deref());
     let [shared] = <[String; 1]>::try_from(distinct(labels)).ok()?;
-    for point in drawn.iter_mut().flat_map(|series| &mut series.points) {
+    for point in all_series.iter_mut().flat_map(|series| &mut series.points) {
         point.label = None;
     }
     Some(shared)
 }
 
-/// Whether a dot nearby has this label: gets and puts often fail together.
-fn has_label_nearby(drawn: &[Series], place: (f64, f64), label: &str) -> bool {
-    let near = |point: &&Point| point.y == place.1 && (point.x - place.0).abs() < 0.02;
-    let points = drawn.iter().flat_map(|series| &series.points);
-    points.filter(near).any(|point| point.label.as_deref() == Some(label))
+/// Returns whether a nearby dot already has `label`, since gets and puts often fail together.
+fn has_label_nearby(all_series: &[Series], position: (f64, f64), label: &str) -> bool {
+    let is_near = |point: &&Point| point.y == position.1 && (point.x - position.0).abs() < 0.02;
+    let points = all_series.iter().flat_map(|series| &series.points);
+    points.filter(is_near).any(|point| point.label.as_deref() == Some(label))
 }
 
 fn coordinates(points: &[Point]) -> Vec<(f64, f64)> {

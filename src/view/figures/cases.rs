@@ -1,4 +1,4 @@
-//! The figure of a sweep's cases over time, with a strip for each drill.
+//! Plots the cases of a sweep over time, with one strip per drill.
 
 use crate::measure::humanize::truncated_list;
 use crate::plot::strips::{Strip, StripChart, StripGroup, TimeSlice};
@@ -10,31 +10,31 @@ use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 const SHORT: f64 = 3_600.0;
 const MOST_STRIPS: usize = 30;
 
-/// Draws the cases of the setting that the answer recommends, or else of the first setting. Among cases with the same
-/// name, the worst is drawn.
+/// Plots the cases of the recommended setting, or else of the first setting. Of cases with the same name, only the
+/// worst is drawn.
 pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart> {
     let values = &sweep.values;
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
     let first = best.chain(&values.settings).find(|setting| request.chooses(setting))?;
-    let has_chosen_cases =
+    let has_case_filter =
         values.axes.iter().any(|axis| axis.cases && request.only.iter().any(|filter| filter.0 == axis.name));
     let choice = labels(values, first, false);
     let mut worst_buckets = worst_buckets(&sweep.timelines).ok()?;
-    let shown =
+    let selected =
         values.settings.iter().filter(|setting| labels(values, setting, false) == choice && request.chooses(setting));
 
     let mut strips = Vec::new();
     let mut empty = Vec::new();
-    for setting in shown {
+    for setting in selected {
         let label = match values.cases.iter().flat_map(|table| &table.rows).find(|row| row.setting == setting.setting) {
-            Some(row) if !row.worst && !has_chosen_cases => continue,
+            Some(row) if !row.worst && !has_case_filter => continue,
             Some(row) if row.tried > 1 => format!("{} {}", row.name, row.target),
             _ => labels(values, setting, true),
         };
         let Some(buckets) = worst_buckets.remove(&setting.setting) else { continue };
         let strip = Strip { label, setting: setting.setting as u64, slices: buckets.iter().map(slice).collect() };
-        let shows_anything = strip.slices.iter().any(|slice| slice.fractions != [0.0; 2] || slice.latency.is_some());
-        if shows_anything {
+        let has_data = strip.slices.iter().any(|slice| slice.fractions != [0.0; 2] || slice.latency.is_some());
+        if has_data {
             strips.push(strip);
         } else {
             empty.push(strip);
@@ -48,7 +48,7 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
         return None;
     }
 
-    let more = strips.split_off(strips.len().min(MOST_STRIPS)).len();
+    let omitted_count = strips.split_off(strips.len().min(MOST_STRIPS)).len();
     let mut notes = vec![
         "Shares use a square-root scale, and P99 a logarithmic one. Each P99 pools enough time to cover 1,000 answered reads."
             .to_string(),
@@ -60,8 +60,8 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
     if !empty.is_empty() {
         notes.push(format!("No failures, stale reads or P99 to draw: {empty}."));
     }
-    if more > 0 {
-        notes.push(format!("Not drawn: {more} more."));
+    if omitted_count > 0 {
+        notes.push(format!("Not drawn: {omitted_count} more."));
     }
     let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
     Some(StripChart {
@@ -78,11 +78,11 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<StripChart>
     })
 }
 
-/// A setting's labels on the axes of cases if `of_cases` is set, otherwise on the other axes.
-fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, of_cases: bool) -> String {
-    let values = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == of_cases);
+/// Joins a setting's labels on the case axes if `case_axes` is set, otherwise on the other axes.
+fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, case_axes: bool) -> String {
+    let values = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == case_axes);
     let labels =
-        values.map(|(axis, (_, value))| if of_cases { value.clone() } else { format!("{}={value}", axis.name) });
+        values.map(|(axis, (_, value))| if case_axes { value.clone() } else { format!("{}={value}", axis.name) });
     labels.collect::<Vec<_>>().join(" ")
 }
 

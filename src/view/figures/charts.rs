@@ -1,4 +1,4 @@
-//! The figures of a sweep as plain charts, for callers of [`all`], whose return type cannot hold facets or scorecards.
+//! Builds figures as plain charts for [`all`], whose return type cannot hold facets or scorecards.
 
 use super::availability::worst_failures;
 use super::common::{Estimate, axis, series};
@@ -10,7 +10,7 @@ use crate::plot::Drawing;
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::Results;
 
-/// All figures that the results have data for and that can be drawn as plain charts.
+/// Returns all figures that the results have data for and that can be drawn as plain charts.
 pub fn all(results: &Results) -> Vec<Figure> {
     let mut charts = Vec::new();
     let mut visibility = None;
@@ -31,7 +31,8 @@ pub fn all(results: &Results) -> Vec<Figure> {
             charts.push(chart);
         }
     }
-    let after_latencies = charts.iter().rposition(|chart| chart.name.starts_with("latency-")).map_or(0, |at| at + 1);
+    let after_latencies =
+        charts.iter().rposition(|chart| chart.name.starts_with("latency-")).map_or(0, |index| index + 1);
     charts.splice(after_latencies..after_latencies, visibility);
     charts
 }
@@ -40,7 +41,7 @@ fn has_harm(settings: &Settings, kind: HarmKind) -> bool {
     settings.list.iter().filter_map(|setting| setting.harm(kind)).any(|harm| harm.total > 0)
 }
 
-/// A dot for each setting: its latency against its stale reads, and against its failures if there are any.
+/// Plots each setting's latency against its stale reads, and against its failures if there are any.
 fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure> {
     if settings.list.len() < 2 {
         return None;
@@ -65,7 +66,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
     })
 }
 
-/// A harm against the latency of one side, unless no setting has that harm.
+/// Plots a harm against read or write latency. Returns `None` if no setting has the harm.
 fn harm_panel(
     settings: &Settings,
     latencies: &Latencies,

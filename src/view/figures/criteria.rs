@@ -1,5 +1,5 @@
-//! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound or is on
-//! the screen.
+//! Builds the columns of a scorecard: read latency, write latency, staleness, failures, and any other metric that has a
+//! bound or appears in the terminal output.
 
 use super::availability::success_during_single_fault;
 use super::common::{capital, metric_words, tail, unfinished_estimate, window_words};
@@ -21,7 +21,7 @@ use crate::results::tables::POOLED;
 use crate::view::percentile::Percentile;
 use crate::view::place::{narrow_words, place_words};
 
-/// The columns that stay legible in one column of a paper.
+/// The maximum number of columns that stay legible in one column of a paper.
 const NARROW_COLUMNS_MAX: usize = 4;
 
 /// A quantity by which settings are compared, whether or not it has a bound.
@@ -62,7 +62,7 @@ impl Concern {
         }
     }
 
-    /// The remark on a setting that violates a bound on this concern.
+    /// Returns the remark for a setting that violates a bound in this category.
     fn complaint(self) -> &'static str {
         match self {
             Concern::MultiGetLatency => "slow multi-gets",
@@ -74,22 +74,22 @@ impl Concern {
     }
 }
 
-/// Where the numbers of a column come from.
+/// The origin of a column's values.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Source {
     Medians,
     Pooled,
     Harm(HarmKind),
-    /// A mechanism, or a number that was asked for.
+    /// A mechanism's metric, or one that the user requested.
     Named,
-    /// The index of a bound in the answer.
+    /// The index of a bound in the sweep's recommendation.
     Bound(usize),
 }
 
-/// A column with its cells.
+/// A scorecard column with its cells.
 pub struct Criterion {
     pub column: Column,
-    /// A cell for each setting that is drawn.
+    /// One cell per displayed setting.
     pub cells: Vec<Bar>,
     pub source: Source,
     pub is_latency: bool,
@@ -97,73 +97,75 @@ pub struct Criterion {
     pub complaint: String,
 }
 
-/// The scorecard's columns for the `drawn` settings. A bound that no run came near is uninformative and gets no column.
-pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+/// Builds the columns for the `visible` settings. A bound that no run came near is omitted as uninformative.
+pub fn all(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
     let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
     if bounds.is_empty() {
-        return criteria_without_bounds(settings, drawn);
+        return criteria_without_bounds(settings, visible);
     }
 
-    // Bounds say which metrics matter to the user, so only the recovery from a fault is added.
+    // Bounds say which metrics matter to the user, so only fault recovery is added.
     let mut criteria = Vec::new();
-    for concern in CONCERNS {
-        let bounded = bound_criteria(drawn, bounds, Some(concern));
+    for category in CONCERNS {
+        let bounded = bound_criteria(visible, bounds, Some(category));
         if bounded.is_empty() {
-            criteria.extend(default_criteria(settings, drawn, concern));
+            criteria.extend(default_criteria(settings, visible, category));
         } else {
             criteria.extend(bounded);
         }
     }
-    criteria.extend(bound_criteria(drawn, bounds, None));
+    criteria.extend(bound_criteria(visible, bounds, None));
     if !settings.are_quorums {
         let bounded: Vec<_> = bounds.iter().filter_map(|bound| Metric::from_column(bound.metric.as_ref()?)).collect();
         for column in settings.files.values.mechanisms.iter().filter(|column| column.is_about_recovery()) {
             if bounded.iter().all(|metric| metric.to_string() != column.of) {
-                criteria.extend(named_criterion(settings, drawn, column));
+                criteria.extend(named_criterion(settings, visible, column));
             }
         }
     }
     criteria
 }
 
-fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
-    let mut extras = CONCERNS.map(|concern| criterion_where_settings_differ(settings, drawn, concern));
-    // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
+fn criteria_without_bounds(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
+    let mut extras = CONCERNS.map(|category| criterion_where_settings_differ(settings, visible, category));
+    // If no window or client group stands out, there is room for read latency during faults.
     if settings.files.values.columns.iter().all(|column| column.apart.is_none()) {
-        extras = CONCERNS
-            .map(|concern| if concern == Concern::ReadLatency { reads_during_faults(settings, drawn) } else { None });
+        extras =
+            CONCERNS.map(
+                |category| if category == Concern::ReadLatency { reads_during_faults(settings, visible) } else { None },
+            );
     }
 
-    // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
+    // A narrow figure has no room for two extra columns, so each then replaces its category's default column.
     let is_crowded = extras.iter().flatten().count() > 1;
     let mut criteria = Vec::new();
-    for (concern, extra) in CONCERNS.into_iter().zip(extras) {
+    for (category, extra) in CONCERNS.into_iter().zip(extras) {
         if extra.is_none() || !is_crowded {
-            criteria.extend(default_criteria(settings, drawn, concern));
+            criteria.extend(default_criteria(settings, visible, category));
         }
         criteria.extend(extra);
     }
 
-    let mut named = named_columns(&settings.files.values);
-    // Quorum sizes configure no repair, so their card saves the room that it needs to fit a column of a paper.
+    let mut extra_stored = named_columns(&settings.files.values);
+    // Quorum sizes don't configure repair, so drop the recovery columns to fit one column of a paper.
     if settings.are_quorums && criteria.len() >= NARROW_COLUMNS_MAX {
-        named.retain(|column| column.asked || !column.is_about_recovery());
+        extra_stored.retain(|column| column.asked || !column.is_about_recovery());
     }
-    criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
+    criteria.extend(extra_stored.into_iter().filter_map(|column| named_criterion(settings, visible, column)));
     criteria
 }
 
-fn default_criteria(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Vec<Criterion> {
-    Vec::from_iter(match concern {
-        Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
-        Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
-        Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
-        Concern::Harm(HarmKind::FailedOperations) => return failure_criteria(settings, drawn),
-        Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
+fn default_criteria(settings: &Settings, visible: &[&Setting], category: Concern) -> Vec<Criterion> {
+    Vec::from_iter(match category {
+        Concern::MultiGetLatency => latency_criterion(settings, visible, "multi_get", category),
+        Concern::ReadLatency => latency_criterion(settings, visible, "get", category),
+        Concern::WriteLatency => latency_criterion(settings, visible, "put", category),
+        Concern::Harm(HarmKind::FailedOperations) => return failure_criteria(settings, visible),
+        Concern::Harm(kind) => harm_criterion(visible, kind, settings.harm_window()),
     })
 }
 
-/// What all clients of a setting saw during its fault, unless the sweep has several faults.
+/// Returns the outcome for all clients during a setting's fault, or `None` if the sweep has several faults.
 fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Option<&'a Outcome> {
     if !settings.numbers.has_single_fault() {
         return None;
@@ -171,12 +173,12 @@ fn single_fault_outcome<'a>(settings: &Settings<'a>, setting: &Setting) -> Optio
     outcomes::find(&settings.files.values.outcomes, setting.number, Window::During, ALL_CLIENTS)
 }
 
-/// The failed operations during a single fault and in whole runs. Each column is omitted if it would add nothing.
-fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+/// Builds the failure columns for a single fault and for whole runs, omitting either if it would add nothing.
+fn failure_criteria(settings: &Settings, visible: &[&Setting]) -> Vec<Criterion> {
     const KIND: HarmKind = HarmKind::FailedOperations;
     let mut cells = Vec::new();
     let mut needs_whole_runs = false;
-    for setting in drawn {
+    for setting in visible {
         if let Some(during) = single_fault_outcome(settings, setting) {
             needs_whole_runs |= setting.harm(KIND).is_some_and(|whole_run| whole_run.total > during.failed);
             let interval = success_during_single_fault(setting).and_then(|success| success.complement().interval);
@@ -191,7 +193,7 @@ fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let fails_during_fault = cells.iter().any(|cell| cell.value > Some(0.0));
     let mut criteria = Vec::new();
     if needs_whole_runs || !fails_during_fault {
-        criteria.extend(harm_criterion(drawn, KIND, settings.harm_window()));
+        criteria.extend(harm_criterion(visible, KIND, settings.harm_window()));
     }
     if fails_during_fault {
         let column = Column {
@@ -205,40 +207,40 @@ fn failure_criteria(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     criteria
 }
 
-/// A column for the window or the clients in which the settings differ most.
-fn criterion_where_settings_differ(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
+/// Builds a column for the window or clients in which the settings differ most.
+fn criterion_where_settings_differ(settings: &Settings, visible: &[&Setting], category: Concern) -> Option<Criterion> {
     settings.files.values.columns.iter().find_map(|column| {
         let apart = column.apart.as_ref()?;
-        // The default columns have the failures of a single fault, including the requests in flight when it began.
-        let is_outage = concern == Concern::Harm(HarmKind::FailedOperations) && apart.clients.is_none();
-        if is_outage && drawn.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
+        // The default columns already cover a single fault's failures, including requests in flight when it began.
+        let is_outage = category == Concern::Harm(HarmKind::FailedOperations) && apart.clients.is_none();
+        if is_outage && visible.iter().any(|setting| single_fault_outcome(settings, setting).is_some()) {
             return None;
         }
-        let place = place_words(apart, "\"").join(" ");
-        stored_column_criterion(settings, drawn, column, concern, &place)
+        let scope = place_words(apart, "\"").join(" ");
+        stored_column_criterion(settings, visible, column, category, &scope)
     })
 }
 
-fn reads_during_faults(settings: &Settings, drawn: &[&Setting]) -> Option<Criterion> {
+fn reads_during_faults(settings: &Settings, visible: &[&Setting]) -> Option<Criterion> {
     let columns = settings.files.values.columns.iter();
     let mut during = columns.filter(|column| column.narrowed == "in during" && !column.is_hidden && !column.asked);
     during.find_map(|column| {
-        stored_column_criterion(settings, drawn, column, Concern::ReadLatency, &window_words("during"))
+        stored_column_criterion(settings, visible, column, Concern::ReadLatency, &window_words("during"))
     })
 }
 
-/// The columns of the bounds on one concern, or on none.
-fn bound_criteria(drawn: &[&Setting], bounds: &[Bound], concern: Option<Concern>) -> Vec<Criterion> {
+/// Builds the columns for the bounds in `category`, or for uncategorized bounds if it is `None`.
+fn bound_criteria(visible: &[&Setting], bounds: &[Bound], category: Option<Concern>) -> Vec<Criterion> {
     let mut criteria = Vec::new();
     for (index, bound) in bounds.iter().enumerate() {
-        if bound.metric.as_deref().and_then(Concern::from_column) == concern {
-            criteria.extend(bound_criterion(drawn, index, bound, concern));
+        if bound.metric.as_deref().and_then(Concern::from_column) == category {
+            criteria.extend(bound_criterion(visible, index, bound, category));
         }
     }
     criteria
 }
 
-/// The columns that the screen has beside what the clients saw: those that were asked for, and the mechanisms.
+/// Returns the terminal output's columns other than client outcomes: requested metrics and mechanism metrics.
 fn named_columns(sweep: &SummaryOfSweep) -> Vec<&StoredColumn> {
     let mut columns: Vec<_> = sweep.columns.iter().filter(|column| column.asked && !column.is_hidden).collect();
     if !sweep.has_show || columns.is_empty() {
@@ -252,13 +254,13 @@ fn named_columns(sweep: &SummaryOfSweep) -> Vec<&StoredColumn> {
     columns
 }
 
-fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColumn) -> Option<Criterion> {
+fn named_criterion(settings: &Settings, visible: &[&Setting], stored: &StoredColumn) -> Option<Criterion> {
     let query = stored.query()?;
     let unit = query.metric.unit();
     let sweep = &settings.files.values;
     let mut cells = Vec::new();
     let mut lower_bounds = Vec::new();
-    for setting in drawn {
+    for setting in visible {
         let mut cell = sweep.cell(stored, setting.number);
         // Stored columns have no intervals.
         if settings.numbers.has_mean_intervals {
@@ -272,8 +274,8 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
             lower_bounds.push(low);
         }
     }
-    // The scale covers unfinished times too, or else a quick recovery would have as long a bar as they do.
-    let most = lower_bounds.into_iter().chain(full_bar(&cells, None, unit)).reduce(f64::max);
+    // Scale to unfinished durations too, or a quick recovery would get as long a bar as they do.
+    let bar_max = lower_bounds.into_iter().chain(full_bar(&cells, None, unit)).reduce(f64::max);
 
     let label = query.metric.label();
     let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
@@ -285,30 +287,30 @@ fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColum
     };
     let mut details = [vec![explanation.into()], narrow_words(&query.narrow), vec![statistic.into()]].concat();
     details.retain(|line| !line.is_empty());
-    let column = Column { title: capital(title), details, bounds: Vec::new(), bar_max: most };
+    let column = Column { title: capital(title), details, bounds: Vec::new(), bar_max };
     Some(Criterion { column, cells, source: Source::Named, is_latency: false, complaint: String::new() })
 }
 
-/// The bar of any metric, whose times may range from milliseconds to hours.
+/// Builds the bar for any metric. Durations may range from milliseconds to hours.
 pub(super) fn metric_bar(cell: &Cell, unit: Unit) -> Bar {
-    let number = |value: f64| if unit == Unit::Ms { duration_ms(value) } else { with_unit(value, unit) };
-    Bar { note: remarks(cell, &number).join("; "), ..bar(cell, &number) }
+    let format_value = |value: f64| if unit == Unit::Ms { duration_ms(value) } else { with_unit(value, unit) };
+    Bar { note: remarks(cell, &format_value).join("; "), ..bar(cell, &format_value) }
 }
 
-/// The name of the statistic in a latency column, such as `P99.9 with failures` or `mean`.
-fn statistic(column: &str, after: &str) -> String {
-    let word = column.rsplit('.').next().unwrap_or(column).trim_end_matches("_ms");
-    Percentile::of_metric(column).map_or_else(|| format!("{word}{after}"), |percentile| percentile.label(after))
+/// Names the statistic in a latency column, such as `P99.9 with failures` or `mean`.
+fn statistic(column: &str, suffix: &str) -> String {
+    let name = column.rsplit('.').next().unwrap_or(column).trim_end_matches("_ms");
+    Percentile::of_metric(column).map_or_else(|| format!("{name}{suffix}"), |percentile| percentile.label(suffix))
 }
 
-/// The value that fills a whole bar. Bars far beyond a bound are cut off, so that the bound stays visible.
+/// Returns the value of a full-length bar. Bars far beyond a bound are clipped to keep the bound visible.
 fn full_bar(cells: &[Bar], bound: Option<f64>, unit: Unit) -> Option<f64> {
     let values: Vec<f64> = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite()).collect();
-    let most = values.iter().copied().chain(bound).reduce(f64::max)?;
+    let max = values.iter().copied().chain(bound).reduce(f64::max)?;
     Some(
         bound
-            .filter(|bound| unit == Unit::Ms && *bound > 0.0 && most > 8.0 * bound)
-            .map_or(1.1 * most, |bound| 3.0 * bound),
+            .filter(|bound| unit == Unit::Ms && *bound > 0.0 && max > 8.0 * bound)
+            .map_or(1.1 * max, |bound| 3.0 * bound),
     )
 }
 
@@ -316,50 +318,50 @@ fn empty_cell() -> Bar {
     Bar { text: NO_DATA.into(), ..Bar::default() }
 }
 
-fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, concern: Concern) -> Option<Criterion> {
+fn latency_criterion(settings: &Settings, visible: &[&Setting], op: &str, category: Concern) -> Option<Criterion> {
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
     let cells: Vec<_> =
-        drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| with_unit(ms, Unit::Ms))).collect();
+        visible.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| with_unit(ms, Unit::Ms))).collect();
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
     let column =
-        Column { title: concern.title(), details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Ms) };
+        Column { title: category.title(), details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Ms) };
     let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
     Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
 }
 
-/// Makes a criterion from a column of the terminal's table, if that column is about `concern`. `place` names its window or clients.
+/// Builds a criterion from a column of the terminal table, if it is in `category`. `scope` names its window or clients.
 fn stored_column_criterion(
     settings: &Settings,
-    drawn: &[&Setting],
+    visible: &[&Setting],
     stored: &StoredColumn,
-    concern: Concern,
-    place: &str,
+    category: Concern,
+    scope: &str,
 ) -> Option<Criterion> {
-    let (detail, unit) = match (concern, Percentile::in_table(stored)) {
+    let (detail, unit) = match (category, Percentile::in_table(stored)) {
         (Concern::ReadLatency, Some(percentile @ Percentile { op: "get", .. }))
         | (Concern::WriteLatency, Some(percentile @ Percentile { op: "put", .. })) => {
-            (format!("{} {place}", percentile.label("")), Unit::Ms)
+            (format!("{} {scope}", percentile.label("")), Unit::Ms)
         }
-        (Concern::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
+        (Concern::Harm(kind), _) if kind.key() == stored.of => (scope.into(), Unit::Fraction),
         _ => return None,
     };
-    let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { with_unit(value, unit) };
+    let format_value = |value: f64| if unit == Unit::Fraction { share_text(value) } else { with_unit(value, unit) };
     let cells: Vec<_> =
-        drawn.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &number)).collect();
-    let most = full_bar(&cells, None, unit);
-    let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), bar_max: most };
+        visible.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &format_value)).collect();
+    let bar_max = full_bar(&cells, None, unit);
+    let column = Column { title: category.title(), details: vec![detail], bounds: Vec::new(), bar_max };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
 }
 
-/// The criterion for a kind of harm. Lost writes get a column only if there are any.
-fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Criterion> {
-    drawn
+/// Builds the criterion for a harm. Lost writes get a column only if there are any.
+fn harm_criterion(visible: &[&Setting], kind: HarmKind, window: &str) -> Option<Criterion> {
+    visible
         .iter()
         .filter_map(|setting| setting.harm(kind))
         .find(|harm| harm.total > 0 || kind != HarmKind::LostWrites)?;
-    let cells: Vec<Bar> = drawn.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell)).collect();
+    let cells: Vec<Bar> = visible.iter().map(|setting| harm_bar(kind, setting).unwrap_or_else(empty_cell)).collect();
     let title = Concern::Harm(kind).title();
     let details = vec![window_words(window)];
     let column = Column { title, details, bounds: Vec::new(), bar_max: full_bar(&cells, None, Unit::Fraction) };
@@ -379,11 +381,11 @@ fn harm_bar(kind: HarmKind, setting: &Setting) -> Option<Bar> {
     Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
 }
 
-/// How the values of a bound are shown.
+/// Formats the values of a bound.
 #[derive(Clone, Copy)]
 struct Display {
     unit: Unit,
-    /// A success rate is shown as the share that fails, so that a longer bar is worse in every column.
+    /// Whether a success rate is shown as a failure rate, so that a longer bar is worse in every column.
     is_inverted: bool,
     limit: Option<f64>,
 }
@@ -397,14 +399,14 @@ impl Display {
     fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Bar {
         let seeds = setting.fit.as_ref().map_or(0, |fit| fit.seeds);
         let runs = format!("in {} of {}", with_commas(fit.violated_runs as u64), pluralize(seeds, "run"));
-        let is_beyond = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
+        let exceeds_limit = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
         let has_failed = setting.fit.as_ref().is_some_and(|fit| fit.fit == Fit::Fails);
         let verdict = match fit.fit {
             Fit::Meets => Verdict::Passed,
             Fit::Fails => Verdict::Violated,
             // A setting that violates one bound gets no more seeds, so its other bounds may stay undecided.
             Fit::Undecided
-                if has_failed && fit.failed.is_none() && !fit.value.zip(bound.limit).is_some_and(is_beyond) =>
+                if has_failed && fit.failed.is_none() && !fit.value.zip(bound.limit).is_some_and(exceeds_limit) =>
             {
                 Verdict::None
             }
@@ -418,42 +420,47 @@ impl Display {
             let is_ruled_out = self.limit.is_none() && fit.fit == Fit::Fails;
             return Bar { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Bar::default() };
         };
-        let ends = fit.low.map(|low| (self.value(low), self.value(fit.high.unwrap_or(f64::INFINITY))));
+        let interval = fit.low.map(|low| (self.value(low), self.value(fit.high.unwrap_or(f64::INFINITY))));
         let text = match self.limit {
             None if fit.violated_runs > 0 => runs.clone(),
             None => "none".into(),
             Some(limit) if self.unit == Unit::Fraction && (value - limit).abs() > 0.1 * limit => share_text(value),
             Some(limit) => distinct_from_limit(value, limit, self.unit),
         };
-        let is_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
+        let passes_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
         Bar {
             value: Some(value),
-            interval: if self.limit.is_some() { ends.map(|(a, b)| (a.min(b), a.max(b))) } else { None },
+            interval: if self.limit.is_some() { interval.map(|(a, b)| (a.min(b), a.max(b))) } else { None },
             text,
-            note: if is_on_average { format!("violated {runs}") } else { String::new() },
+            note: if passes_on_average { format!("violated {runs}") } else { String::new() },
             verdict,
         }
     }
 }
 
-fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option<Concern>) -> Option<Criterion> {
-    let fits: Vec<_> = drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at)).collect();
+fn bound_criterion(
+    visible: &[&Setting],
+    bound_index: usize,
+    bound: &Bound,
+    category: Option<Concern>,
+) -> Option<Criterion> {
+    let fits: Vec<_> = visible.iter().map(|setting| setting.fit.as_ref()?.bounds.get(bound_index)).collect();
     let is_zero_everywhere =
         fits.iter().all(|fit| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0)));
-    if matches!(concern, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && is_zero_everywhere {
+    if matches!(category, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && is_zero_everywhere {
         return None;
     }
 
     let metric = bound.metric.as_deref().unwrap_or_default();
-    let known = Metric::from_column(metric);
-    let unit = known.as_ref().map_or(Unit::Ratio, Metric::unit);
+    let parsed_metric = Metric::from_column(metric);
+    let unit = parsed_metric.as_ref().map_or(Unit::Ratio, Metric::unit);
     let display =
-        Display { unit, is_inverted: concern == Some(Concern::Harm(HarmKind::FailedOperations)), limit: None };
+        Display { unit, is_inverted: category == Some(Concern::Harm(HarmKind::FailedOperations)), limit: None };
     let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
     let mut cells = Vec::new();
-    for (setting, fit) in drawn.iter().zip(fits) {
+    for (setting, fit) in visible.iter().zip(fits) {
         let mut cell = fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound));
-        if let Some(Concern::Harm(kind)) = concern
+        if let Some(Concern::Harm(kind)) = category
             && cell.value == Some(0.0)
         {
             let zero = setting.harm_cell(kind).and_then(|whole| whole.zero()).unwrap_or(Zero::Unseen { runs: 0 });
@@ -462,7 +469,7 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option
         cells.push(cell);
     }
 
-    let name = known.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
+    let name = parsed_metric.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
     let scope = match (&bound.window, &bound.scope) {
         _ if unit == Unit::Risk => "from the failure rates".into(),
         (window, None) => window_words(window.as_deref().unwrap_or("all")),
@@ -470,29 +477,35 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option
         (None, Some(scope)) => scope.clone(),
     };
     let op = metric.split('.').next().unwrap_or_default();
-    let (title, detail) = match concern {
-        Some(concern @ Concern::WriteLatency) if op != "put" => {
-            (concern.title(), format!("{} {scope}", statistic(metric, &format!(" of {op}s"))))
+    let (title, detail) = match category {
+        Some(category @ Concern::WriteLatency) if op != "put" => {
+            (category.title(), format!("{} {scope}", statistic(metric, &format!(" of {op}s"))))
         }
-        Some(concern @ (Concern::MultiGetLatency | Concern::ReadLatency | Concern::WriteLatency)) => {
-            (concern.title(), format!("{} {scope}", statistic(metric, "")))
+        Some(category @ (Concern::MultiGetLatency | Concern::ReadLatency | Concern::WriteLatency)) => {
+            (category.title(), format!("{} {scope}", statistic(metric, "")))
         }
         Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),
-        Some(concern) if unit == Unit::Count => (concern.title(), format!("mean per run, {scope}")),
-        Some(concern) => (concern.title(), scope),
+        Some(category) if unit == Unit::Count => (category.title(), format!("mean per run, {scope}")),
+        Some(category) => (category.title(), scope),
         None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
         None => (metric_words(&format!("{POOLED}{metric}")), scope),
     };
 
     let sign = bound.sign(display.is_inverted).unwrap_or_default();
-    let said =
+    let limit_label =
         display.limit.map(|value| format!("bound {sign}\u{a0}{}", exact_with_unit(value, unit).replace(' ', "\u{a0}")));
     let column = Column {
-        title: if concern.is_none() && title.contains('.') { title } else { capital(&title) },
-        details: std::iter::once(detail).chain(said).collect(),
+        title: if category.is_none() && title.contains('.') { title } else { capital(&title) },
+        details: std::iter::once(detail).chain(limit_label).collect(),
         bounds: display.limit.into_iter().collect(),
         bar_max: if bound.limit.is_some() { full_bar(&cells, display.limit, unit) } else { Some(1.0) },
     };
-    let complaint = concern.map_or_else(|| format!("violates {name}"), |concern| concern.complaint().into());
-    Some(Criterion { column, cells, source: Source::Bound(at), is_latency: unit == Unit::Ms, complaint })
+    let violation_label = category.map_or_else(|| format!("violates {name}"), |category| category.complaint().into());
+    Some(Criterion {
+        column,
+        cells,
+        source: Source::Bound(bound_index),
+        is_latency: unit == Unit::Ms,
+        complaint: violation_label,
+    })
 }

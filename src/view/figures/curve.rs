@@ -1,4 +1,4 @@
-//! The throughput–latency curve of a sweep over load, with its bounds.
+//! Plots latency and throughput against load, with the sweep's bounds.
 
 use super::common::{
     Estimate, LINES_MAX, axis, distinct, failing_settings_note, listed, metric_axis, metric_label, not_drawn_note,
@@ -17,15 +17,14 @@ use crate::results::numbers::Statistic;
 use crate::results::tables::POOLED;
 use crate::scenario::quantity::AxisUnit;
 
-/// The largest number of latency panels.
 const LATENCY_PANELS_MAX: usize = 3;
-/// The colour of a bound in the palette: black.
+/// The palette index for bounds: black.
 const BOUND_COLOR: usize = 6;
 
-/// The settings along the axis of load: a line for each combination on the other axes.
+/// The settings along the load axis, with one line per combination of the other axes.
 struct Lines<'a> {
     load: NumericAxis,
-    /// The name, the style and the settings of each line.
+    /// Each line's name, style and settings.
     lines: Vec<(String, usize, Vec<&'a Setting<'a>>)>,
     /// Whether confidence bands are drawn. With few seeds they are meaningless or wider than the figure.
     has_bands: bool,
@@ -33,7 +32,7 @@ struct Lines<'a> {
 
 impl Lines<'_> {
     fn series(&self, estimate: impl Fn(&Setting) -> Option<Estimate>) -> Vec<Series> {
-        let mut drawn = Vec::new();
+        let mut all_series = Vec::new();
         for (name, style, settings) in &self.lines {
             let mut points = Vec::new();
             for setting in settings {
@@ -44,19 +43,19 @@ impl Lines<'_> {
             }
             sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
             if !points.is_empty() {
-                drawn.push(series(name.clone(), *style, SeriesStyle::Line, points));
+                all_series.push(series(name.clone(), *style, SeriesStyle::Line, points));
             }
         }
-        drawn
+        all_series
     }
 }
 
-/// The numeric load axis with the most values. Results before format 4 do not mark load axes, so any axis of rates
+/// Returns the numeric load axis with the most values. Results before format 4 do not mark load axes, so any rate axis
 /// counts.
 fn load_axis(settings: &Settings) -> Option<NumericAxis> {
-    let numeric = settings.files.values.axes.iter().filter_map(|described| {
-        let axis = NumericAxis::from_settings(settings, &described.name)?;
-        let is_load = described.load || axis.unit == AxisUnit::PerSecond && described.unit.is_none();
+    let numeric = settings.files.values.axes.iter().filter_map(|sweep_axis| {
+        let axis = NumericAxis::from_settings(settings, &sweep_axis.name)?;
+        let is_load = sweep_axis.load || axis.unit == AxisUnit::PerSecond && sweep_axis.unit.is_none();
         if is_load && settings.axes.contains(&axis.name) { Some(axis) } else { None }
     });
     numeric.max_by_key(|axis| settings.values(&axis.name).len())
@@ -64,17 +63,17 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
 
 pub fn curve(settings: &Settings) -> Option<Figure> {
     let load = load_axis(settings)?;
-    let others: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
+    let other_axes: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
     let mut names = vec![String::new(); settings.list.len()];
-    if !others.is_empty() {
-        names = settings.list.iter().map(|setting| settings.label_on(setting, &others)).collect();
+    if !other_axes.is_empty() {
+        names = settings.list.iter().map(|setting| settings.label_on(setting, &other_axes)).collect();
     }
     let line_names = distinct(names.iter().map(String::as_str));
     let mut lines = Lines { load, lines: Vec::new(), has_bands: settings.seeds.0 >= SEEDS_MIN as u64 };
     for line_name in line_names.iter().take(LINES_MAX) {
         let members = settings.list.iter().zip(&names).filter(|(_, name)| *name == line_name);
         let members: Vec<_> = members.map(|(setting, _)| setting).collect();
-        lines.lines.push((line_name.clone(), settings.style_on(members[0], &others), members));
+        lines.lines.push((line_name.clone(), settings.style_on(members[0], &other_axes), members));
     }
 
     let Latencies { mut panels, failures, are_pooled } = latencies(settings, &lines);
@@ -82,7 +81,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     if panels.is_empty() {
         return None;
     }
-    let (throughput, doubt) = throughput(settings, &lines);
+    let (throughput, caveat) = throughput(settings, &lines);
     panels.push(throughput);
 
     let mut limits: Vec<_> = settings.answer.iter().flat_map(|answer| &answer.load_limits).collect();
@@ -90,7 +89,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     let mut notes: Vec<String> = limits.iter().take(2 * LINES_MAX).map(|limit| format!("{}.", limit.text)).collect();
     let mut title = String::from("Latency and throughput against load");
     let mut shades = Vec::new();
-    // The limit of a single line is the answer, so it becomes the title.
+    // With a single line, its load limit is the main result, so it becomes the title.
     if line_names.len() == 1
         && let Some(limit) = limits.first()
     {
@@ -102,7 +101,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         }
     }
     notes.extend(
-        failures.into_iter().chain(doubt).chain(not_drawn_note(&line_names, LINES_MAX)).chain(settings.warnings()),
+        failures.into_iter().chain(caveat).chain(not_drawn_note(&line_names, LINES_MAX)).chain(settings.warnings()),
     );
 
     let label = match lines.load.unit {
@@ -121,7 +120,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     })
 }
 
-/// Says how the seeds are combined.
+/// Describes how the seeds are aggregated.
 fn statistics_note(settings: &Settings, are_pooled: bool, has_bands: bool) -> String {
     let mut throughputs = settings.list.iter().map(|setting| setting.cell(Metric::Throughput(MetricOp::Ops), "all"));
     let values = if !are_pooled {
@@ -144,16 +143,16 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
     Panel { title: String::new(), y: Axis { least, ..axis(label, scale, Form::Plain) }, series }
 }
 
-/// The throughput panel, with a note if the panel could be misread.
+/// Builds the throughput panel, with a note if it could be misread.
 fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>) {
     const METRIC: &str = "ops.throughput_per_s";
     let is_stored = settings.list.iter().any(|setting| setting.column(METRIC, "all").value.is_ok());
     let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
     let series = lines.series(|setting| setting.cell(Metric::from_column(metric)?, "all").estimate());
-    let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
-    let of_gets = settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");
-    (Panel { title: String::new(), y, series }, (!is_stored).then_some(doubt).or(of_gets).map(String::from))
+    let caveat = "These results count operations where they began, so goodput is too high beyond saturation.";
+    let multi_get_note = settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");
+    (Panel { title: String::new(), y, series }, (!is_stored).then_some(caveat).or(multi_get_note).map(String::from))
 }
 
 struct Latencies {
@@ -163,13 +162,15 @@ struct Latencies {
     are_pooled: bool,
 }
 
-/// The latencies that have a bound, or else the tails of gets and puts.
+/// Builds panels for the bounded latencies, or else for the tail latencies of reads and writes.
 fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
     let bounds = || settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
-    let mut panels: Vec<Panel> =
-        bounds().filter_map(|(at, bound)| bound_panel(lines, at, bound)).take(LATENCY_PANELS_MAX).collect();
+    let mut panels: Vec<Panel> = bounds()
+        .filter_map(|(bound_index, bound)| bound_panel(lines, bound_index, bound))
+        .take(LATENCY_PANELS_MAX)
+        .collect();
     let mut failures: Vec<String> =
-        bounds().filter_map(|(at, bound)| failing_bound_note(settings, at, bound)).collect();
+        bounds().filter_map(|(bound_index, bound)| failing_bound_note(settings, bound_index, bound)).collect();
     let mut are_pooled = !panels.is_empty();
     if panels.is_empty() {
         for metric in ["multi_get", "get", "put"].iter().filter_map(|op| tail_latency(settings, op, "all")) {
@@ -182,14 +183,13 @@ fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
     Latencies { panels, failures, are_pooled }
 }
 
-/// A note that names the settings which cannot be plotted because their bounded percentile falls among failed
-/// operations.
-fn failing_bound_note(settings: &Settings, at: usize, bound: &Bound) -> Option<String> {
+/// Lists the settings that cannot be plotted because their bounded percentile falls among failed operations.
+fn failing_bound_note(settings: &Settings, bound_index: usize, bound: &Bound) -> Option<String> {
     let failing = |setting: &Setting| {
         Some(format!(
             "{} ({})",
             settings.label(setting),
-            precise_percent(setting.fit.as_ref()?.bounds.get(at)?.failed?)
+            precise_percent(setting.fit.as_ref()?.bounds.get(bound_index)?.failed?)
         ))
     };
     let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
@@ -199,17 +199,22 @@ fn failing_bound_note(settings: &Settings, at: usize, bound: &Bound) -> Option<S
     Some(format!("Not drawn, because failures violate {}: {}.", bound.text, listed(&failing)))
 }
 
-/// The panel of a bounded latency, which plots the same values that the verdicts are based on.
-fn bound_panel(lines: &Lines, at: usize, bound: &Bound) -> Option<Panel> {
-    let (metric, most) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
-    let mut drawn = lines.series(|setting| {
-        let fit = setting.fit.as_ref()?.bounds.get(at)?;
+/// Builds the panel for a bounded latency, from the same values that the verdicts use.
+fn bound_panel(lines: &Lines, bound_index: usize, bound: &Bound) -> Option<Panel> {
+    let (metric, limit) = bound.metric.as_ref().filter(|metric| metric.contains(".latency")).zip(bound.limit)?;
+    let mut all_series = lines.series(|setting| {
+        let fit = setting.fit.as_ref()?.bounds.get(bound_index)?;
         Some((fit.value?, fit.low.zip(fit.high)))
     });
-    let places = || drawn.iter().flat_map(|series| &series.points).map(|point| point.x);
-    let ends = [places().reduce(f64::min)?, places().reduce(f64::max)?];
-    let line = ends.map(|x| Point { x, y: most, ..Point::default() }).to_vec();
-    drawn.push(series(format!("bound: {}", exact_with_unit(most, Unit::Ms)), BOUND_COLOR, SeriesStyle::Dashed, line));
+    let x_values = || all_series.iter().flat_map(|series| &series.points).map(|point| point.x);
+    let ends = [x_values().reduce(f64::min)?, x_values().reduce(f64::max)?];
+    let line = ends.map(|x| Point { x, y: limit, ..Point::default() }).to_vec();
+    all_series.push(series(
+        format!("bound: {}", exact_with_unit(limit, Unit::Ms)),
+        BOUND_COLOR,
+        SeriesStyle::Dashed,
+        line,
+    ));
     let window = bound.window.as_deref().map_or(String::new(), |window| format!(", {}", window_words(window)));
-    Some(panel(metric_label(&format!("{POOLED}{metric}")) + &window, drawn))
+    Some(panel(metric_label(&format!("{POOLED}{metric}")) + &window, all_series))
 }

@@ -1,4 +1,4 @@
-//! Plots the healthy latency of each choice of N, R and W against its availability during a fault.
+//! Plots the fault-free latency of each N/R/W choice against its availability during a fault.
 
 use std::f64::consts::LN_10;
 
@@ -16,7 +16,7 @@ use crate::view::cell::limit_of_zeros;
 
 pub const NAME: &str = "fault-availability";
 
-/// Longer names of consistency levels are abbreviated in labels.
+/// Longer consistency level names are abbreviated in labels.
 const LEVEL_LENGTH_MAX: usize = 5;
 
 /// Returns a figure for each combination of the axes other than N, R, W and the fault.
@@ -25,8 +25,8 @@ pub fn figures(settings: &Settings) -> Vec<Figure> {
 }
 
 fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
-    let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|stage| stage.window == Window::During);
-    let healthy = others.into_iter().find(|stage| stage.window == Window::Before)?.with_own_percentiles(settings);
+    let (faults, others): (Vec<_>, Vec<_>) = file.rows.into_iter().partition(|phase| phase.window == Window::During);
+    let healthy = others.into_iter().find(|phase| phase.window == Window::Before)?.with_own_percentiles(settings);
 
     let mut notes = Vec::new();
     if let Some(setup) = &settings.files.values.setup
@@ -42,11 +42,11 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     }
 
     let mut failure_rates = Vec::new();
-    let mut most_operations = 10;
+    let mut max_operations = 10;
     for fault in &faults {
         for setting in &fault.settings {
             failure_rates.extend(fault.harm(setting, FailedOperations));
-            most_operations = most_operations.max(fault.outcome(setting).map_or(0, |outcome| outcome.count));
+            max_operations = max_operations.max(fault.outcome(setting).map_or(0, |outcome| outcome.count));
         }
     }
     if failure_rates.iter().any(|rate| rate.zero().is_some()) {
@@ -55,22 +55,22 @@ fn figure(settings: &Settings, file: Stages) -> Option<Figure> {
     }
 
     // The axis ends just beyond a single failure, since the runs cannot measure more nines.
-    let most = 1.1 * nines(1.0 / most_operations as f64);
+    let x_max = 1.1 * nines(1.0 / max_operations as f64);
     let x = axis("Availability (nines: 1 is 90%, 3 is 99.9%)", Scale::Linear, Form::Plain);
-    let bars = if settings.seeds.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
+    let interval_note = if settings.seeds.1 > 1 { " Bars are 95 % confidence intervals." } else { "" };
     let fault = if settings.numbers.has_single_fault() { "the fault" } else { "faults" };
     Some(Figure {
         name: file.name,
         title: format!("Healthy latency against availability during {fault}{}", file.with),
-        about: settings.about(&format!("Labels are N/R/W; lower right is better.{bars}")),
-        x: Axis { least: Some(0.0), most: Some(most), ..x },
+        about: settings.about(&format!("Labels are N/R/W; lower right is better.{interval_note}")),
+        x: Axis { least: Some(0.0), most: Some(x_max), ..x },
         panels,
         shades: Vec::new(),
         notes,
     })
 }
 
-/// The initials of a long consistency level, such as `LQ` for `local_quorum`.
+/// Returns the initials of a long consistency level, such as `LQ` for `local_quorum`.
 fn abbreviation(level: &str) -> Option<String> {
     if level.len() <= LEVEL_LENGTH_MAX || level.contains(Levels::SEPARATOR) {
         return None;
@@ -89,9 +89,9 @@ fn label(setting: &Setting) -> String {
     setting.levels.clone().map(|level| abbreviation(&level).unwrap_or(level)).join("/")
 }
 
-/// Builds the panel of reads or of writes, with a colour for each fault. Adds a note on the settings that it cannot show.
+/// Builds the read or write panel, with one colour per fault. Adds a note listing the settings that it cannot show.
 fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<String>) -> Option<Panel> {
-    let mut drawn: Vec<Series> = Vec::new();
+    let mut all_series: Vec<Series> = Vec::new();
     let mut missing = Vec::new();
     for (color, fault) in faults.iter().enumerate() {
         let mut points = Vec::new();
@@ -102,10 +102,10 @@ fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<Str
             }
         }
         if !points.is_empty() {
-            drawn.push(series(&fault.title, color, SeriesStyle::Dots, points));
+            all_series.push(series(&fault.title, color, SeriesStyle::Dots, points));
         }
     }
-    if drawn.is_empty() {
+    if all_series.is_empty() {
         return None;
     }
 
@@ -115,14 +115,14 @@ fn panel(healthy: &Stage, faults: &[Stage], side: Parameter, notes: &mut Vec<Str
         notes.push(format!("{latency}: too few samples or too many failures to draw {missing}."));
     }
     // The best settings crowd at the bottom, so their labels get room below them.
-    let latencies = drawn.iter().flat_map(|series| &series.points).map(|point| point.y);
-    let least = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
-    let y = Axis { least, ..axis(latency + " (ms)", Scale::Log, Form::Plain) };
-    Some(Panel { title: String::new(), y, series: drawn })
+    let latencies = all_series.iter().flat_map(|series| &series.points).map(|point| point.y);
+    let y_min = latencies.reduce(f64::min).map(|fastest| fastest / 2.0);
+    let y = Axis { least: y_min, ..axis(latency + " (ms)", Scale::Log, Form::Plain) };
+    Some(Panel { title: String::new(), y, series: all_series })
 }
 
 fn point(healthy: &Stage, fault: &Stage, setting: &Setting, side: Parameter) -> Option<Point> {
-    // If an axis switches the fault on, the healthy latency is that of another setting.
+    // If an axis enables the fault, the fault-free latency comes from another setting.
     let healthy_setting = healthy.settings.iter().find(|other| other.levels == setting.levels)?;
     let (y, y_interval) = healthy.tail(healthy_setting, side)?.estimate()?;
     let (failed, interval) = fault.harm(setting, FailedOperations)?.estimate()?;

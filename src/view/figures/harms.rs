@@ -1,4 +1,4 @@
-//! Lost writes, stale reads and failures by setting: totals over all runs, since a median hides a rare harm.
+//! Plots lost writes, stale reads and failures by setting, as totals over all runs because a median hides rare harms.
 
 use super::common::{NAMES_MAX, capital, listed};
 use super::settings::{Setting, Settings};
@@ -11,7 +11,7 @@ use crate::results::numbers::{Cell, Zero};
 use crate::view::cell::{limit_of_zeros, text};
 use crate::view::harm_words;
 
-/// The name of the operations of which a harm is a share.
+/// Names the operations that a harm's rate is relative to.
 fn denominator_name(kind: HarmKind) -> &'static str {
     match kind {
         HarmKind::LostWrites => "acknowledged writes",
@@ -20,7 +20,7 @@ fn denominator_name(kind: HarmKind) -> &'static str {
     }
 }
 
-/// The kind of harm that a column of `summary.csv` measures, as a share or as a count.
+/// Returns the harm that a `summary.csv` column measures, as a rate or a count.
 pub fn kind_of(column: &str) -> Option<HarmKind> {
     match column {
         "lost.writes" | "lost.fraction" => Some(HarmKind::LostWrites),
@@ -29,22 +29,22 @@ pub fn kind_of(column: &str) -> Option<HarmKind> {
     }
 }
 
-/// The column of `summary.csv` that has the pooled share of a harm.
+/// Returns the `summary.csv` column that holds a harm's pooled rate.
 pub fn share_column(kind: HarmKind) -> String {
     format!("harms.{}.fraction", kind.key())
 }
 
-/// The cells of these harms in the whole runs of some settings.
+/// Returns the whole-run cells of these harms for `settings`.
 fn cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
     settings.iter().flat_map(|setting| kinds.iter().filter_map(|kind| setting.harm_cell(*kind))).collect()
 }
 
-/// A note that a possible harm which was not seen is not ruled out.
+/// Returns a note that an unobserved harm is not ruled out.
 pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
     limit_of_zeros(&cells(settings, kinds)).map(|limit| limit + ".")
 }
 
-/// A note on the assumptions behind guaranteed zeros, if there are any.
+/// Returns the assumptions behind guaranteed zeros, if there are any.
 pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
     cells(settings, kinds)
         .iter()
@@ -52,7 +52,7 @@ pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
         .map(|_| assumptions(settings, kinds))
 }
 
-/// What the guaranteed zeros of these harms rest on, and what they do not cover.
+/// Describes what the guaranteed zeros of these harms assume, and what they do not cover.
 pub fn assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     let note = "Never: the configuration rules it out, with the faults of this scenario";
     let caveat =
@@ -60,43 +60,43 @@ pub fn assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     caveat.map_or(format!("{note}."), |caveat| format!("{note}; {caveat}."))
 }
 
-/// A cell of a scorecard. What lies beyond all values has the longest bar.
-pub(super) fn bar(cell: &Cell, number: &dyn Fn(f64) -> String) -> Bar {
+/// Converts a cell to a scorecard bar. Unbounded values get the longest bar.
+pub(super) fn bar(cell: &Cell, format_value: &dyn Fn(f64) -> String) -> Bar {
     Bar {
         value: cell.size(),
-        interval: cell.estimate().and_then(|(_, ends)| ends),
-        text: text(cell, number),
+        interval: cell.estimate().and_then(|(_, interval)| interval),
+        text: text(cell, format_value),
         ..Bar::default()
     }
 }
 
-/// The notes that explain both kinds of zeros.
+/// Returns the notes that explain guaranteed and unobserved zeros.
 pub fn zero_notes(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<String> {
     never_note(settings, kinds).into_iter().chain(zero_note(settings, kinds)).collect()
 }
 
-/// The figure for one kind of harm; `None` if no setting has that harm.
+/// Builds the figure for one harm. Returns `None` if no setting has it.
 pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scorecard> {
     let mut harms: Vec<(&Setting, &Harm)> =
         settings.list.iter().filter_map(|setting| Some((setting, setting.harm(kind)?))).collect();
     sort::by(&mut harms, |a, b| b.1.fraction.total_cmp(&a.1.fraction));
-    let (worst, most) = *harms.first().filter(|(_, harm)| harm.total > 0 && harms.len() > 1)?;
-    let harmed = harms.iter().filter(|(_, harm)| harm.total > 0).count();
-    let tied = harm_words::worst(harms.iter().map(|(_, harm)| *harm)).len();
-    let worst = match tied {
+    let (worst, worst_harm) = *harms.first().filter(|(_, harm)| harm.total > 0 && harms.len() > 1)?;
+    let harmed_count = harms.iter().filter(|(_, harm)| harm.total > 0).count();
+    let tied_count = harm_words::worst(harms.iter().map(|(_, harm)| *harm)).len();
+    let worst = match tied_count {
         1 => format!(
             "worst: {}, with {} in {} of {}",
             settings.label(worst),
-            with_commas(most.total),
-            with_commas(most.runs_with as u64),
-            pluralize(most.runs, "run")
+            with_commas(worst_harm.total),
+            with_commas(worst_harm.runs_with as u64),
+            pluralize(worst_harm.runs, "run")
         ),
-        _ => format!("{tied} are tied for worst, with {}", share_text(most.fraction)),
+        _ => format!("{tied_count} are tied for worst, with {}", share_text(worst_harm.fraction)),
     };
     let title = format!(
         "{} in {} of {}; {worst}",
         capital(kind.words()),
-        with_commas(harmed as u64),
+        with_commas(harmed_count as u64),
         pluralize(harms.len(), "setting")
     );
 
@@ -110,25 +110,27 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         harms.truncate(NAMES_MAX);
     }
     sort::by_key(&mut harms, |(setting, _)| setting.number);
-    let drawn: Vec<&Setting> = harms.iter().map(|(setting, _)| *setting).collect();
-    notes.extend(never_note(&drawn, &[kind]));
-    if zero_note(&drawn, &[kind]).is_some() {
+    let visible: Vec<&Setting> = harms.iter().map(|(setting, _)| *setting).collect();
+    notes.extend(never_note(&visible, &[kind]));
+    if zero_note(&visible, &[kind]).is_some() {
         notes.push("In brackets: up to this share of runs may have some, although none was seen.".into());
     }
     let rough: Vec<String> =
         harms.iter().filter(|(_, harm)| harm.is_rough()).map(|(setting, _)| settings.label(setting)).collect();
     match rough.len() {
         0 => {}
-        some if some == harmed => notes.push("The intervals are rough, because fewer than 10 runs had any.".into()),
+        count if count == harmed_count => {
+            notes.push("The intervals are rough, because fewer than 10 runs had any.".into())
+        }
         _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", listed(&rough))),
     }
 
     let mut longest = 0.0_f64;
     for (_, harm) in &harms {
-        let reach = harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
-        longest = longest.max(reach);
+        let extent = harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * worst_harm.fraction));
+        longest = longest.max(extent);
     }
-    let column = |title: String, most| Column { title, bar_max: most, ..Column::default() };
+    let column = |title: String, bar_max| Column { title, bar_max, ..Column::default() };
     Some(Scorecard {
         name: name.into(),
         title,
@@ -146,8 +148,8 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
 
 fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
     let cell = setting.stored.harm_cell(harm);
-    let is_open = matches!(cell.zero(), Some(Zero::Unseen { .. }));
-    let bound = if is_open { format!(" (≤ {})", precise_percent(harm.high)) } else { String::new() };
+    let is_unseen = matches!(cell.zero(), Some(Zero::Unseen { .. }));
+    let bound = if is_unseen { format!(" (≤ {})", precise_percent(harm.high)) } else { String::new() };
     let runs = format!("{} of {}{bound}", with_commas(harm.runs_with as u64), with_commas(harm.runs as u64));
     let cells = vec![
         bar(&cell, &share_text),
@@ -162,7 +164,7 @@ fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> ScorecardRow {
     }
 }
 
-/// Formats a share with two digits, since its confidence interval supports no more.
+/// Formats a rate below 10% with two digits, since its confidence interval supports no more.
 pub fn share_text(fraction: f64) -> String {
     match fraction {
         0.0 => "0".into(),

@@ -1,4 +1,4 @@
-//! Plots latencies as the share of operations that are slower (a complementary CDF), which shows the tail.
+//! Plots latency as the fraction of operations that are slower (a complementary CDF), which shows the tail.
 
 use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, plural, run_subtitle};
 use super::common::{listed, not_drawn_note, series, value_label};
@@ -12,11 +12,11 @@ use crate::results::reader::RunFiles;
 
 const ENDS: &str = "a line ends where fewer than ten are slower";
 
-fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
+fn figure(name: &str, title: String, subtitle: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
     Figure {
         name: name.into(),
         title,
-        about,
+        about: subtitle,
         x: axis("Latency (ms)", Scale::Log, Form::Plain),
         panels,
         shades: Vec::new(),
@@ -24,7 +24,7 @@ fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: V
     }
 }
 
-/// The latency figure of one run, with all kinds of operations.
+/// Builds a run's latency figure, with all operation kinds.
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
         let points: Vec<_> = run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }).collect();
@@ -39,12 +39,12 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     }
     let y = axis("Share of operations that are slower", Scale::Log, Form::Percent);
     let panel = Panel { title: String::new(), y, series: lines };
-    let about = run_subtitle(run, &format!("Successful operations only; {ENDS}."));
-    Some(figure("latency", "Latency distribution".into(), about, vec![panel], Vec::new()))
+    let subtitle = run_subtitle(run, &format!("Successful operations only; {ENDS}."));
+    Some(figure("latency", "Latency distribution".into(), subtitle, vec![panel], Vec::new()))
 }
 
-/// The latency figure of a sweep. Up to five settings share one panel. With more, one axis selects the panel and
-/// another the colour, which is `by` if that names an axis. With a single axis, each panel holds the next few settings.
+/// Builds a sweep's latency figure. Up to five settings share one panel. With more, one axis selects the panel and
+/// another the colour, which is `by` if that names an axis. With a single axis, consecutive settings share a panel.
 pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let tails = settings.numbers.tails(op);
     let mut curves = Vec::new();
@@ -75,21 +75,21 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
         notes.push(format!("A line levels off at the share that fails: {}.", listed(&failing)));
     }
     let y = axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
-    let about = if has_failures {
+    let subtitle = if has_failures {
         "Pooled over all seeds; a failed request counts as slower than any other.".into()
     } else {
         format!("Successful operations, pooled over all seeds; {ENDS}.")
     };
-    let (about, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
-        (settings.subtitle_with_keys(&about), panels_in_order(settings, &curves, &y, &mut notes))
+    let (subtitle, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
+        (settings.subtitle_with_keys(&subtitle), panels_in_order(settings, &curves, &y, &mut notes))
     } else {
-        (settings.about(&about), panels_by_axis(settings, &curves, by, &y, &mut notes))
+        (settings.about(&subtitle), panels_by_axis(settings, &curves, by, &y, &mut notes))
     };
     let title = format!("Latency distribution of {}", plural(op));
-    Some(figure(&format!("latency-{}", op.replace('_', "-")), title, about, panels, notes))
+    Some(figure(&format!("latency-{}", op.replace('_', "-")), title, subtitle, panels, notes))
 }
 
-/// The fraction of one kind of operation that failed in whole runs; 0 if the results do not say.
+/// Returns the whole-run failure rate of `op`, or 0 if unknown.
 fn failure_rate(setting: &Setting, op: &str) -> f64 {
     if setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0) {
         return 0.0;
@@ -103,7 +103,7 @@ struct Curve<'a> {
     points: Vec<Point>,
 }
 
-/// A named line for each setting, spread evenly over as few panels as hold them.
+/// Draws one named line per setting, spread evenly over as few panels as possible.
 fn panels_in_order(settings: &Settings, curves: &[Curve], y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
     let panels_needed = curves.len().div_ceil(LINES_MAX);
     let mut panels = Vec::new();
@@ -118,7 +118,7 @@ fn panels_in_order(settings: &Settings, curves: &[Curve], y: &Axis, notes: &mut 
     panels
 }
 
-/// A colour for each value of `by`, or else of the last axis, and a panel for each N, or else for each value of another axis.
+/// Colours lines by `by`, or else by the last axis, and splits panels by N, or else by another axis.
 fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
     let mut axes: Vec<_> = settings.axes.iter().map(String::as_str).collect();
     let color_axis = if axes.contains(&by) { by } else { axes[axes.len() - 1] };
@@ -156,8 +156,8 @@ fn thinned(values: Vec<String>, notes: &mut Vec<String>) -> Vec<String> {
         return values;
     }
     let last = values.len() - 1;
-    let kept: Vec<String> = (0..LINES_MAX).map(|at| values[at * last / (LINES_MAX - 1)].clone()).collect();
-    let left: Vec<String> = values.into_iter().filter(|value| !kept.contains(value)).collect();
-    notes.push(format!("Not drawn: {}.", listed(&left)));
+    let kept: Vec<String> = (0..LINES_MAX).map(|index| values[index * last / (LINES_MAX - 1)].clone()).collect();
+    let omitted: Vec<String> = values.into_iter().filter(|value| !kept.contains(value)).collect();
+    notes.push(format!("Not drawn: {}.", listed(&omitted)));
     kept
 }

@@ -1,4 +1,4 @@
-//! The settings of a sweep by N, R and W, and the latencies that the figures of their trade-off compare.
+//! Groups a sweep's settings by N, R and W, and selects the latencies that the trade-off figures compare.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,9 +12,9 @@ use crate::results::summary::Levels;
 use crate::scenario::sweep::written_name;
 use crate::view::percentile::Percentile;
 
-/// The percentiles that results have, the highest first.
+/// The stored percentiles, highest first.
 pub const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
-/// The largest number of files of one figure, which has a file for each combination of the other axes.
+/// The maximum number of files per figure. Each combination of the other axes gets one.
 const FILES_MAX: usize = 12;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,17 +29,17 @@ impl Parameter {
         ["N", "R", "W"][self as usize]
     }
 
-    /// This parameter's effective value in a setting: a number, or the name of a consistency level.
+    /// Returns this parameter's effective value in `setting`: a number or a consistency level name.
     pub fn value_in<'a>(self, setting: &'a Setting) -> &'a str {
         &setting.levels[self as usize]
     }
 
-    /// A label such as `R=2`.
+    /// Formats a label such as `R=2`.
     pub fn label(self, value: &str) -> String {
         format!("{}={value}", self.letter())
     }
 
-    /// This parameter's values among the settings. Numbers are sorted, and names keep the order of the sweep.
+    /// Returns this parameter's distinct values. Numbers are sorted, and names keep the sweep's order.
     pub fn values(self, settings: &[&Setting]) -> Vec<String> {
         let mut values = distinct(settings.iter().map(|setting| self.value_in(setting)));
         if values.iter().all(|value| value.parse::<u8>().is_ok()) {
@@ -50,12 +50,13 @@ impl Parameter {
 
     /// Groups the settings by this parameter's value.
     pub fn split<'a>(self, settings: &[&'a Setting<'a>]) -> Vec<(String, Vec<&'a Setting<'a>>)> {
-        let with = |value: &str| settings.iter().copied().filter(|setting| self.value_in(setting) == value).collect();
-        self.values(settings).into_iter().map(|value| (value.clone(), with(&value))).collect()
+        let with_value =
+            |value: &str| settings.iter().copied().filter(|setting| self.value_in(setting) == value).collect();
+        self.values(settings).into_iter().map(|value| (value.clone(), with_value(&value))).collect()
     }
 
-    /// Whether an axis varies this parameter. The axis must have a label for each value, and must either be labelled
-    /// with the clients' levels or have the parameter's name or path.
+    /// Returns whether `axis` varies this parameter. The axis must have one label per value, and must either be
+    /// labelled with the clients' levels or have the parameter's name or path.
     fn is_axis(self, settings: &Settings, axis: &str) -> bool {
         let pairs: BTreeSet<_> =
             settings.list.iter().map(|setting| (setting.value(axis), self.value_in(setting))).collect();
@@ -69,7 +70,7 @@ impl Parameter {
                 || settings.files.axis_varies(axis, &self.letter().to_lowercase()))
     }
 
-    /// The name of the axis that varies this parameter; empty if there is none.
+    /// Returns the name of the axis that varies this parameter; empty if there is none.
     pub fn axis<'a>(self, settings: &'a Settings) -> &'a str {
         settings.axes.iter().find(|axis| self.is_axis(settings, axis)).map_or("", String::as_str)
     }
@@ -82,12 +83,12 @@ pub struct Group<'a> {
     pub settings: Vec<&'a Setting<'a>>,
 }
 
-/// The groups of a sweep; none if no axis varies R or W.
+/// Returns the sweep's groups; empty if no axis varies R or W.
 pub fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
     groups_across(settings, "")
 }
 
-/// The groups whose settings may also differ on one other axis.
+/// Like [`groups`], but a group's settings may also differ on the axis `across`.
 pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<'a>> {
     let varies = |axis: &str, parameters: &[Parameter]| {
         axis == CANDIDATES || parameters.iter().any(|parameter| parameter.is_axis(settings, axis))
@@ -96,10 +97,10 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
         return Vec::new();
     }
     let is_other = |axis: &&String| *axis != across && !varies(axis, &[Parameter::N, Parameter::R, Parameter::W]);
-    let others: Vec<&String> = settings.axes.iter().filter(is_other).collect();
+    let other_axes: Vec<&String> = settings.axes.iter().filter(is_other).collect();
     let mut groups: BTreeMap<String, Vec<&Setting>> = BTreeMap::new();
     for setting in &settings.list {
-        let values = others.iter().map(|axis| format!("{}={}", written_name(axis), setting.value(axis)));
+        let values = other_axes.iter().map(|axis| format!("{}={}", written_name(axis), setting.value(axis)));
         groups.entry(values.collect::<Vec<_>>().join(", ")).or_default().push(setting);
     }
     let mut groups: Vec<Group> = groups.into_iter().map(|(label, settings)| Group { label, settings }).collect();
@@ -107,25 +108,25 @@ pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<
     groups
 }
 
-/// A note that names the groups after the first `most`, which are not drawn.
-pub fn groups_not_drawn(groups: &[Group], most: usize) -> Option<String> {
+/// Lists the groups after the first `limit` as not drawn.
+pub fn groups_not_drawn(groups: &[Group], limit: usize) -> Option<String> {
     let labels: Vec<String> = groups.iter().map(|group| group.label.clone()).collect();
-    not_drawn_note(&labels, most).map(|note| note + " --where chooses them.")
+    not_drawn_note(&labels, limit).map(|note| note + " --where chooses them.")
 }
 
-/// The groups that get their own file of a figure, each with the file name and a note on the groups left out.
+/// Returns the groups that get a file, each with its file name and a note on the omitted groups.
 pub fn files<'g, 'a>(figure: &str, groups: &'g [Group<'a>]) -> Vec<(&'g Group<'a>, String, Option<String>)> {
-    let drawn = &groups[..groups.len().min(FILES_MAX)];
+    let visible = &groups[..groups.len().min(FILES_MAX)];
     let name = |group: &Group| file_name(&format!("{figure}-{}", group.label));
     // Different labels may give the same file name, since some characters are replaced.
     let are_distinct =
-        drawn.iter().map(|group| name(group).to_lowercase()).collect::<BTreeSet<_>>().len() == drawn.len();
+        visible.iter().map(|group| name(group).to_lowercase()).collect::<BTreeSet<_>>().len() == visible.len();
     let note = groups_not_drawn(groups, FILES_MAX);
     let file = |(number, group)| if are_distinct { name(group) } else { format!("{}-{number}", name(group)) };
-    (1..).zip(drawn).map(|numbered| (numbered.1, file(numbered), note.clone())).collect()
+    (1..).zip(visible).map(|numbered| (numbered.1, file(numbered), note.clone())).collect()
 }
 
-/// Whether R or W of any of these settings is the name of a consistency level.
+/// Returns whether any setting gives R or W as a consistency level name.
 pub fn has_named_levels(settings: &[&Setting]) -> bool {
     settings.iter().flat_map(|setting| &setting.levels).any(|level| level.parse::<u8>().is_err())
 }
@@ -137,9 +138,9 @@ pub fn mixed_note(settings: &Settings) -> Option<String> {
     Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
 }
 
-/// The numbers from which curves and grids are drawn.
+/// Supplies the values that curves and grids plot.
 pub(super) trait Measures {
-    /// The latency of reads if `side` is R, or of writes if `side` is W.
+    /// Returns the read latency if `side` is R, or the write latency if it is W.
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell>;
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell>;
 }
@@ -155,7 +156,7 @@ impl Measures for Latencies {
     }
 }
 
-/// One percentile of the latencies of reads and of writes.
+/// One percentile of read and write latency.
 pub struct Latencies {
     percentile: &'static str,
     window: String,
@@ -175,10 +176,10 @@ impl Latencies {
         // Of the percentiles that most settings have, take the highest whose intervals are narrow, or else the lowest.
         let estimates =
             PERCENTILES.map(|percentile| Latencies { percentile, window: window.into(), kind }.estimates(settings));
-        let most = estimates.iter().map(Vec::len).max().unwrap_or(0);
+        let max_count = estimates.iter().map(Vec::len).max().unwrap_or(0);
         let mut percentile = PERCENTILES[0];
         for (candidate, estimates) in PERCENTILES.into_iter().zip(estimates) {
-            if estimates.len() == most {
+            if estimates.len() == max_count {
                 percentile = candidate;
                 if estimates.iter().all(is_narrow) {
                     break;
@@ -202,32 +203,33 @@ impl Latencies {
         setting.column(&self.of(side).column(), &self.window)
     }
 
-    /// The name of the percentile, such as `P99.9`.
+    /// Returns the percentile's name, such as `P99.9`.
     pub fn name(&self) -> String {
         Percentile { digits: &self.percentile[1..], ..self.kind }.label("")
     }
 
-    /// Notes that define the latencies and name the settings that lack them.
-    pub fn notes(&self, settings: &Settings, drawn: &[&Setting], sides: &[Parameter]) -> Vec<String> {
-        let of = if self.kind.is_median_of_runs { "" } else { ", pooled" };
+    /// Returns notes that define the latencies and list the settings that lack them.
+    pub fn notes(&self, settings: &Settings, visible: &[&Setting], sides: &[Parameter]) -> Vec<String> {
+        let pooled_suffix = if self.kind.is_median_of_runs { "" } else { ", pooled" };
         let name = self.name();
         let window = window_words(&self.window);
-        let of_harms = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
-        let mut notes = vec![format!("Latency is the {name}{of}, {window}. Stale reads are pooled over {of_harms}.")];
+        let harm_scope = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
+        let mut notes =
+            vec![format!("Latency is the {name}{pooled_suffix}, {window}. Stale reads are pooled over {harm_scope}.")];
         for &side in sides {
             let column = self.of(side).column();
-            let lacks = |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.size().is_none());
-            let labels: Vec<_> = drawn.iter().filter(lacks).map(|setting| settings.label(setting)).collect();
-            let which = if labels.len() == drawn.len() { "all settings".into() } else { listed(&labels) };
+            let lacks_latency = |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.size().is_none());
+            let labels: Vec<_> = visible.iter().filter(lacks_latency).map(|setting| settings.label(setting)).collect();
+            let subjects = if labels.len() == visible.len() { "all settings".into() } else { listed(&labels) };
             notes.extend(labels.first().map(|_| {
-                format!("No latency, because there are too few samples for the {}: {which}.", metric_words(&column))
+                format!("No latency, because there are too few samples for the {}: {subjects}.", metric_words(&column))
             }));
         }
         notes
     }
 }
 
-/// Whether any setting has this kind of percentile, for reads or writes.
+/// Returns whether any setting has this kind of percentile for reads or writes.
 fn is_stored(settings: &Settings, kind: Percentile<'static>) -> bool {
     ["get", "put"].into_iter().any(|op| {
         let column = Percentile { op, ..kind }.column();

@@ -1,4 +1,4 @@
-//! How work and data are spread over the nodes of a run.
+//! Plots how a run's work and data are distributed over its nodes.
 
 use super::common::{axis, run_subtitle, series};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
@@ -10,15 +10,16 @@ const SHARES: [(&str, &str); 3] = [
     ("stored.share", "Share of stored data"),
 ];
 
-/// A figure with a bar for each node, and a line at the share that a perfect balance would give.
+/// Draws one bar per node, and a line at the fraction that perfect balance would give.
 pub fn load(run: &RunFiles) -> Option<Figure> {
     let nodes = &run.values.nodes;
     let names: Vec<String> = nodes.names().map(String::from).collect();
     let mut panels = Vec::new();
     for (metric, label) in SHARES {
-        let share = |at: usize| nodes.0[at].1.get(metric)?.number();
-        let points: Vec<Point> =
-            (0..names.len()).filter_map(|at| Some(Point { x: at as f64, y: share(at)?, ..Point::default() })).collect();
+        let fraction = |index: usize| nodes.0[index].1.get(metric)?.number();
+        let points: Vec<Point> = (0..names.len())
+            .filter_map(|index| Some(Point { x: index as f64, y: fraction(index)?, ..Point::default() }))
+            .collect();
         if points.iter().all(|point| point.y == 0.0) {
             continue;
         }

@@ -1,4 +1,4 @@
-//! The standard figures of single metrics: convergence, balance, and those that have expectations.
+//! Builds the standard single-metric figures: convergence, balance, and metrics with expectations.
 
 use super::common::{self, distinct, file_name, metric_axis, series, unfinished_estimate};
 use super::criteria::metric_bar;
@@ -15,15 +15,15 @@ use crate::results::numbers::{Cell, Gap, Unanswered};
 use crate::results::reader::SweepFiles;
 use crate::scenario::show::custom::Plotted;
 
-/// The largest number of figures of the metrics that the settings change.
+/// The maximum number of figures for metrics that the settings affect.
 const LEADING_FIGURES_MAX: usize = 2;
-/// The largest number of figures that are made automatically for metrics with expectations.
+/// The maximum number of automatic figures for metrics with expectations.
 const EXPECTATION_FIGURES_MAX: usize = 6;
 
-/// One metric against an axis, or against another metric, with a colour for each value on the axis `by`.
+/// Plots metric `y` against an axis or another metric, with one colour per value of the axis `by`.
 ///
 /// # Errors
-/// No such metric or axis, with the nearest there is.
+/// Fails if a metric or axis is unknown, suggesting the nearest name.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
     sliced::chart(&Settings::new(sweep, &Request::default()), y, x, by).map_err(|error| match error {
         Unanswered::Input(error) => error.into(),
@@ -55,17 +55,17 @@ fn number(text: &str) -> Option<f64> {
 
 /// Chooses a logarithmic scale if the values span more than a decade.
 pub fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
-    let least = values.clone().fold(f64::INFINITY, f64::min);
-    let most = values.fold(0.0, f64::max);
-    if least > 0.0 && most / least >= 10.0 { Scale::Log } else { Scale::Linear }
+    let min = values.clone().fold(f64::INFINITY, f64::min);
+    let max = values.fold(0.0, f64::max);
+    if min > 0.0 && max / min >= 10.0 { Scale::Log } else { Scale::Linear }
 }
 
-/// The scale for the values of a sweep's axis: logarithmic only if that also makes their widest gap narrower.
+/// Chooses the scale for a sweep axis: logarithmic only if that also narrows the widest gap between its values.
 pub fn scale_of_steps(values: impl Iterator<Item = f64> + Clone) -> Scale {
     let mut sorted = Vec::from_iter(values.clone());
     crate::kernel::sort::by(&mut sorted, f64::total_cmp);
-    let widest_gap = |place: fn(f64) -> f64| {
-        let gaps = sorted.windows(2).map(|pair| place(pair[1]) - place(pair[0]));
+    let widest_gap = |transform: fn(f64) -> f64| {
+        let gaps = sorted.windows(2).map(|pair| transform(pair[1]) - transform(pair[0]));
         gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()
     };
     match scale_of(values) {
@@ -74,51 +74,51 @@ pub fn scale_of_steps(values: impl Iterator<Item = f64> + Clone) -> Scale {
     }
 }
 
-/// A figure of one metric, with a row for each setting.
+/// Plots one metric, with one row per setting.
 pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     dot_plot(settings, column, |_, _| true)
 }
 
-/// A figure with a row and a dot for each setting. Only a setting for which `is_explained` holds may get a note or an arrow.
+/// Plots one row and dot per setting. Only settings for which `is_explained` holds may get a note or an arrow.
 fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
     let y = settings.as_axis()?;
-    let number = Plotted::named(column, &[]).ok()?;
-    let metric = number.metric()?;
-    let all: Vec<_> = settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))).collect();
+    let quantity = Plotted::named(column, &[]).ok()?;
+    let metric = quantity.metric()?;
+    let cells: Vec<_> = settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))).collect();
     let mut points = Vec::new();
-    for (row, (setting, cell)) in all.iter().enumerate() {
+    for (row, (setting, cell)) in cells.iter().enumerate() {
         let point = Point { y: row as f64, ..setting.point() };
         if let Some((x, x_interval)) = cell.estimate() {
             points.push(Point { x, x_interval, ..point });
         } else if let Some((x, x_interval)) = unfinished_estimate(cell)
             && is_explained(setting, cell)
         {
-            points.push(Point { x, x_interval, label: Some(metric_bar(cell, number.unit()).text), ..point });
+            points.push(Point { x, x_interval, label: Some(metric_bar(cell, quantity.unit()).text), ..point });
         }
     }
     let dots: Vec<_> = points.iter().filter(|point| point.x.is_finite()).collect();
-    if dots.is_empty() && !all.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
+    if dots.is_empty() && !cells.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
         return None;
     }
-    let marks = all
+    let marks = cells
         .iter()
         .filter(|(setting, cell)| is_explained(setting, cell))
         .map(|(setting, cell)| (settings.label(setting), *cell));
-    let mut notes = sliced::notes::of_marks(&number, &Vec::from_iter(marks));
+    let mut notes = sliced::notes::of_marks(&quantity, &Vec::from_iter(marks));
     if dots.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes
             .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
     }
     notes.extend(zero_note(&Vec::from_iter(&settings.list), kind_of(column).as_slice()));
-    let mut x = Axis { scale: scale_of_steps(dots.iter().map(|point| point.x)), ..number.axis() };
+    let mut x = Axis { scale: scale_of_steps(dots.iter().map(|point| point.x)), ..quantity.axis() };
     // On an axis that spans only the dots, an arrow would seem close to them.
     if dots.len() < points.len() && x.scale == Scale::Linear {
         x.least = Some(0.0);
     }
     Some(Figure {
         name: file_name(column),
-        title: format!("{} by {}", number.axis().label, settings.varied()),
-        about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, cell)| cell))),
+        title: format!("{} by {}", quantity.axis().label, settings.varied()),
+        about: settings.subtitle_with_keys(&settings.description(cells.iter().map(|(_, cell)| cell))),
         x,
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),
@@ -126,7 +126,7 @@ fn dot_plot(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell)
     })
 }
 
-/// Time from the last write or end of a fault until all replicas agree, by setting.
+/// Plots each setting's time from the last write or the end of a fault until all replicas agree.
 pub fn convergence(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
@@ -149,20 +149,20 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
     Some(figure)
 }
 
-/// The column with the time that replicas take to catch up after a fault, if the sweep has one.
+/// Returns the column for the time that replicas take to catch up after a fault, if any.
 fn recovery_column(settings: &Settings) -> Option<String> {
     let sweep = &settings.files.values;
     let columns = sweep.mechanisms.iter().chain(&sweep.columns).filter(|column| column.is_recovery_time());
     columns.filter_map(|column| column.query()).map(|query| query.metric.column()).next()
 }
 
-/// Adds the recovery time to the figure of convergence. If writes continue after a fault, convergence only measures how fast
-/// the last write spreads, however long the recovery took.
+/// Adds the recovery time to the convergence figure. If writes continue after a fault, convergence only measures how
+/// fast the last write spreads, however long the recovery took.
 fn add_recovery(settings: &Settings, figure: &mut Figure) {
     let Some(mut recovery) = recovery_column(settings).and_then(|column| by_setting(settings, &column)) else { return };
-    let all_series = &mut figure.panels[0].series;
-    all_series[0].name = "after writes".into();
-    all_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
+    let panel_series = &mut figure.panels[0].series;
+    panel_series[0].name = "after writes".into();
+    panel_series.push(series("after the fault", 1, SeriesStyle::Dots, recovery.panels[0].series.remove(0).points));
 
     figure.title = "Time until replicas catch up after the fault, and agree after the last write".into();
     figure.x = Axis { scale: Scale::Log, least: None, ..figure.x.clone() };
@@ -170,7 +170,7 @@ fn add_recovery(settings: &Settings, figure: &mut Figure) {
     figure.notes.extend(recovery.notes.iter().map(|note| format!("After the fault: {}", common::lower(note))));
 }
 
-/// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
+/// Plots ring balance against metadata size (Dynamo, Figure 8).
 pub fn balance(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
     const FIELD: &str = "per_node";
@@ -194,20 +194,20 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     Some(Figure { name: "balance".into(), title, ..figure })
 }
 
-/// Figures of the metrics that have expectations: against the longest numeric axis, or by setting if there is none.
-/// Metrics that another figure already shows, or that are always 0, are left out.
+/// Plots the metrics that have expectations, against the longest numeric axis or else by setting. Skips metrics that
+/// are always 0 or that another figure already shows.
 pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
-    let words = sweep.values.expect.iter().filter_map(|verdict| verdict.subject.as_ref()?.metric.as_deref());
-    let columns: Vec<String> = words.filter_map(|word| Some(Metric::from_column(word)?.column())).collect();
+    let metric_names = sweep.values.expect.iter().filter_map(|verdict| verdict.subject.as_ref()?.metric.as_deref());
+    let columns: Vec<String> = metric_names.filter_map(|name| Some(Metric::from_column(name)?.column())).collect();
     let wanted = columns
         .iter()
         .map(String::as_str)
         .filter(|column| !is_shown(column, others) && is_ever_above_zero(settings, column));
     let columns = distinct(wanted);
     let longest = longest_numeric_axis(settings);
-    let make = |column: &String| of_column(settings, column, longest.as_deref());
-    let mut figures: Vec<Figure> = columns.iter().filter_map(make).take(EXPECTATION_FIGURES_MAX).collect();
+    let build_figure = |column: &String| of_column(settings, column, longest.as_deref());
+    let mut figures: Vec<Figure> = columns.iter().filter_map(build_figure).take(EXPECTATION_FIGURES_MAX).collect();
 
     // A user who sweeps over a number wants to see that number on an axis.
     let has_axis = others.iter().any(|drawing| ["throughput-latency", "balance"].contains(&drawing.caption().name));
@@ -218,12 +218,11 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
             .filter(|column| is_ever_above_zero(settings, column));
         let tails =
             ["get", "put"].into_iter().filter_map(|op| Some(common::tail(settings, op, "all", false)?.column()));
-        figures.extend(harms.chain(tails).filter_map(|column| make(&column)));
+        figures.extend(harms.chain(tails).filter_map(|column| build_figure(&column)));
     }
     figures
 }
 
-/// Whether one of the other figures shows a metric already.
 fn is_shown(metric: &str, others: &[Drawing]) -> bool {
     let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
     (is_drawn("trade-off")
@@ -246,8 +245,8 @@ fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
     })
 }
 
-/// Adds figures of the first metrics that the settings change, and of the recovery from a fault.
-/// The curves over R and W or over the load need none, since they show what their axis changes.
+/// Adds figures for the first metrics that the settings affect, and for fault recovery. Sweeps with R/W or load curves
+/// need none, since those already show their axis's effect.
 pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
@@ -259,31 +258,31 @@ pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
     let mut figures: Vec<_> = figures.take(LEADING_FIGURES_MAX).collect();
-    // The cost of repair must not lead without its benefit.
+    // Don't lead with the cost of repair without also showing its benefit.
     if let Some(column) = recovery_column(settings)
         && let Some(recovery) = of_column(settings, &column, longest.as_deref())
         && figures.iter().all(|figure| figure.name != recovery.name)
     {
         figures.insert(figures.len().min(LEADING_FIGURES_MAX - 1), recovery);
     }
-    // They follow the scorecard, which has what the clients saw.
+    // Insert them after the scorecard, which shows the client outcomes.
     let first = usize::from(drawings.first().is_some_and(|first| matches!(first, Drawing::Scorecard(_))));
-    for (place, figure) in figures.into_iter().enumerate() {
+    for (offset, figure) in figures.into_iter().enumerate() {
         drawings.retain(|other| other.caption().name != figure.name);
-        drawings.insert(first + place, Drawing::Chart(figure));
+        drawings.insert(first + offset, Drawing::Chart(figure));
     }
 }
 
-/// The numeric axis with the most values, if it has at least three and is not N, R or W.
+/// Returns the numeric axis with the most values, if it has at least three and is not N, R or W.
 fn longest_numeric_axis(settings: &Settings) -> Option<String> {
-    let of_quorums = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
-    let axes = settings.axes.iter().filter(|axis| !of_quorums.contains(&axis.as_str()));
+    let quorum_axes = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
+    let axes = settings.axes.iter().filter(|axis| !quorum_axes.contains(&axis.as_str()));
     let numeric =
         axes.filter_map(|axis| Some((NumericAxis::from_settings(settings, axis)?, settings.values(axis).len())));
     numeric.filter(|(_, count)| *count >= 3).max_by_key(|(_, count)| *count).map(|(axis, _)| axis.name)
 }
 
-/// One metric against a numeric axis, or else by setting.
+/// Plots one metric against a numeric axis, or else by setting.
 fn of_column(settings: &Settings, column: &str, axis: Option<&str>) -> Option<Figure> {
     match axis {
         Some(axis) => sliced::chart(settings, column, axis, None).ok(),

@@ -1,6 +1,6 @@
-//! Figures of results: built from the files of a run or a sweep, without drawing anything.
+//! Builds figures from the result files of a run or sweep. Rendering is left to `plot`.
 //!
-//! A figure that the results have no data for is not built.
+//! Figures for which the results have no data are skipped.
 
 mod availability;
 mod cases;
@@ -60,8 +60,8 @@ const OF_RUNS: &[(&str, RunFigureBuilder)] = &[
     ("load", load::load),
 ];
 
-/// The figures of a sweep over cases. The other figures compare whole runs, whose shares would depend on the length of
-/// each case.
+/// The figures for a sweep over cases. The other figures compare whole runs, whose rates would depend on each case's
+/// length.
 const CASE_FIGURES: &[(&str, SweepFigureBuilder)] = &[
     ("drills", |sweep| each(cases::cases(sweep.files, sweep.request), Drawing::Strips)),
     CURVES_BY_PHASE,
@@ -73,12 +73,12 @@ const CURVES_BY_PHASE: (&str, SweepFigureBuilder) =
 const GRIDS_BY_PHASE: (&str, SweepFigureBuilder) =
     (FAULT_GRIDS, |sweep| each(quorums::under_faults(sweep, FAULT_GRIDS), Drawing::Grids));
 
-/// The figures that have a file for each value of the axes other than N, R and W.
+/// The figures that have one file per combination of the axes other than N, R and W.
 const CURVES: &str = "trade-off";
 const GRIDS: &str = "quorums";
 const FAULT_CURVES: &str = "fault-trade-off";
 const FAULT_GRIDS: &str = "fault-quorums";
-/// The read and the write half of the curves.
+/// The read-only and write-only variants of the curves.
 pub(crate) const HALVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
@@ -104,8 +104,8 @@ const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
     ("balance", |sweep| each(metric::balance(sweep), Drawing::Chart)),
 ];
 
-fn each<T>(figures: impl IntoIterator<Item = T>, kind: fn(T) -> Drawing) -> Vec<Drawing> {
-    figures.into_iter().map(kind).collect()
+fn each<T>(figures: impl IntoIterator<Item = T>, wrap: fn(T) -> Drawing) -> Vec<Drawing> {
+    figures.into_iter().map(wrap).collect()
 }
 
 fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
@@ -115,15 +115,15 @@ fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
     }
 }
 
-/// Whether `name` means the figure whose files have this stem.
+/// Returns whether `name` refers to the figure with the file stem `stem`.
 pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
-    let is_of_a_value = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
+    let has_group_suffix = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
     stem == name
         || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS, fault_availability::NAME, tail::NAME].contains(&name)
-            && is_of_a_value
+            && has_group_suffix
 }
 
-/// What a sweep must have for the figure `name` to exist, where that is not obvious.
+/// Describes what a sweep needs for the figure `name`, where that is not obvious.
 #[cfg(not(target_family = "wasm"))]
 pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
@@ -138,7 +138,7 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Why a sweep over cases lacks a figure that other sweeps have.
+/// Explains why a sweep over cases lacks a figure that other sweeps have.
 #[cfg(not(target_family = "wasm"))]
 pub(crate) fn obstacle_of_cases(results: &Results, name: &str) -> Option<&'static str> {
     let Results::Sweep(sweep) = results else { return None };
@@ -157,29 +157,29 @@ fn of_sweep(sweep: &SweepFiles) -> &'static [(&'static str, SweepFigureBuilder)]
     if sweep.values.has_cases() { CASE_FIGURES } else { OF_SWEEPS }
 }
 
-/// All figures that the results have data for, in the order in which a reader wants them.
+/// Builds all figures that the results have data for, in reading order.
 pub fn drawings(results: &Results) -> Vec<Drawing> {
     requested(results, &Request::default())
 }
 
-/// The figures that the results have data for, limited to the requested settings and percentile.
+/// Builds the figures that the results have data for, limited to the requested settings and percentile.
 pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
     match results {
-        Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
+        Results::Run(run) => OF_RUNS.iter().filter_map(|(_, build)| build(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
             settings.numbers.prepare_success_rates();
-            let mut makers = of_sweep(sweep).to_vec();
+            let mut builders = of_sweep(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
-            let are_named = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
-            if are_named {
+            let has_named_levels = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
+            if has_named_levels {
                 for curves in [CURVES, FAULT_CURVES] {
-                    if let Some(index) = makers.iter().position(|(name, _)| *name == curves) {
-                        makers.swap(index, index + 1);
+                    if let Some(index) = builders.iter().position(|(name, _)| *name == curves) {
+                        builders.swap(index, index + 1);
                     }
                 }
             }
-            let mut drawings: Vec<Drawing> = makers.iter().flat_map(|(_, make)| make(&settings)).collect();
+            let mut drawings: Vec<Drawing> = builders.iter().flat_map(|(_, build)| build(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
                 metric::add_what_varies(&settings, &mut drawings);
@@ -196,7 +196,7 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
     }
 }
 
-/// Names of the figures that results of this kind may have, besides those of single metrics.
+/// Returns the figure names that apply to this kind of results, excluding single-metric figures.
 pub fn names(results: &Results) -> Vec<&'static str> {
     match results {
         Results::Run(_) => OF_RUNS.iter().map(|(name, _)| *name).collect(),
@@ -204,9 +204,9 @@ pub fn names(results: &Results) -> Vec<&'static str> {
     }
 }
 
-/// Names of the figures that any results may have, besides those of single metrics.
+/// Returns the figure names for any kind of results, excluding single-metric figures.
 pub fn known() -> impl Iterator<Item = &'static str> {
-    let of_sweeps = OF_SWEEPS.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
+    let sweep_names = OF_SWEEPS.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
     let mut seen = std::collections::BTreeSet::new();
-    of_sweeps.chain(OF_RUNS.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
+    sweep_names.chain(OF_RUNS.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
 }

@@ -1,4 +1,4 @@
-//! Nines against an axis of the sweep.
+//! Plots durability and availability in nines against a sweep axis.
 
 use super::common::{SERIES_MAX, axis, distinct, not_drawn_note, series, shortened, value_label};
 use super::units::NumericAxis;
@@ -7,22 +7,28 @@ use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 
-/// A figure for each axis that has several values.
+/// Builds one figure per axis that has several values.
 pub fn all(scenario: &str, rows: &[SettingRisks]) -> Vec<Figure> {
     let labels = |axis: usize| distinct(rows.iter().map(|row| row.values[axis].1.as_str()));
     let varied: Vec<usize> = (0..rows[0].values.len()).filter(|&axis| labels(axis).len() > 1).collect();
     let figures = varied.iter().map(|&axis| {
-        let others: Vec<usize> = varied.iter().copied().filter(|&other| other != axis).collect();
-        risk_figure(scenario, rows, axis, &labels(axis), &others)
+        let other_axes: Vec<usize> = varied.iter().copied().filter(|&other| other != axis).collect();
+        risk_figure(scenario, rows, axis, &labels(axis), &other_axes)
     });
     figures.filter(|figure| !figure.panels.is_empty()).collect()
 }
 
-/// A panel for each harm, and a line for each combination of the other axes.
-fn risk_figure(scenario: &str, rows: &[SettingRisks], along: usize, labels: &[String], others: &[usize]) -> Figure {
-    let name = &rows[0].values[along].0;
-    let swept = SweptAxis { index: along, labels, numeric: NumericAxis::of_labels(name, labels) };
-    let row_lines: Vec<String> = rows.iter().map(|row| line_name(row, others)).collect();
+/// Draws one panel per risk, and one line per combination of the other axes.
+fn risk_figure(
+    scenario: &str,
+    rows: &[SettingRisks],
+    axis_index: usize,
+    labels: &[String],
+    other_axes: &[usize],
+) -> Figure {
+    let name = &rows[0].values[axis_index].0;
+    let swept = SweptAxis { index: axis_index, labels, numeric: NumericAxis::of_labels(name, labels) };
+    let row_lines: Vec<String> = rows.iter().map(|row| line_name(row, other_axes)).collect();
     let names = distinct(row_lines.iter().map(String::as_str));
 
     let mut panels = Vec::new();
@@ -32,9 +38,9 @@ fn risk_figure(scenario: &str, rows: &[SettingRisks], along: usize, labels: &[St
             let members = rows.iter().zip(&row_lines).filter(|(_, line)| *line == name);
             let mut points: Vec<Point> = members.filter_map(|(row, _)| swept.point(row, kind)).collect();
             sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
-            let mark = if swept.numeric.is_some() && points.len() > 1 { SeriesStyle::Line } else { SeriesStyle::Dots };
+            let style = if swept.numeric.is_some() && points.len() > 1 { SeriesStyle::Line } else { SeriesStyle::Dots };
             if !points.is_empty() {
-                lines.push(series(name, color, mark, points));
+                lines.push(series(name, color, style, points));
             }
         }
         if !lines.is_empty() {
@@ -58,27 +64,27 @@ fn line_name(row: &SettingRisks, axes: &[usize]) -> String {
     values.map(|(axis, value)| value_label(axis, value)).collect::<Vec<_>>().join(", ")
 }
 
-/// The risk and the title of each panel. Risks that are equal in all rows share one.
+/// Returns each panel's risk and title. Risks that are equal in all rows share a panel.
 fn drawn_risks(rows: &[SettingRisks]) -> Vec<(RiskKind, &'static str)> {
-    let is_alike = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
-    let mut harms = vec![
+    let reads_match_writes = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
+    let mut risks = vec![
         (RiskKind::AnyLoss, "Chance of any loss in a year"),
         (RiskKind::LostShare, "Share of the data lost in a year"),
     ];
     let value = |row: &SettingRisks, kind| row.risk(kind).map(|risk| risk.value);
     if rows.iter().any(|row| value(row, RiskKind::LostWrite) != value(row, RiskKind::AnyLoss)) {
-        harms.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
+        risks.insert(0, (RiskKind::LostWrite, "Chance to lose an acknowledged write in a year"));
     }
-    if is_alike {
-        harms.push((RiskKind::Reads, "Share of time without a quorum"));
+    if reads_match_writes {
+        risks.push((RiskKind::Reads, "Share of time without a quorum"));
     } else {
-        harms.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
-        harms.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
+        risks.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
+        risks.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
     }
-    harms
+    risks
 }
 
-/// The axis of the sweep that a figure has horizontally.
+/// The sweep axis on a figure's x-axis.
 struct SweptAxis<'a> {
     index: usize,
     labels: &'a [String],
@@ -110,14 +116,14 @@ impl SweptAxis<'_> {
             return axis(name, Scale::Names(self.labels.iter().map(|label| shortened(label)).collect()), Form::Plain);
         };
         let positions = self.labels.iter().map(|label| self.position(label));
-        let least = positions.clone().fold(f64::INFINITY, f64::min);
-        let most = positions.fold(0.0, f64::max);
-        let scale = if least > 0.0 && most >= 10.0 * least { Scale::Log } else { Scale::Linear };
+        let min = positions.clone().fold(f64::INFINITY, f64::min);
+        let max = positions.fold(0.0, f64::max);
+        let scale = if min > 0.0 && max >= 10.0 * min { Scale::Log } else { Scale::Linear };
         axis(numeric.label(), scale, Form::Plain)
     }
 }
 
-/// Notes on what the plotted points do not show.
+/// Returns caveats that the plotted points do not show.
 fn notes(rows: &[SettingRisks]) -> Vec<String> {
     let mut has_inconclusive = false;
     let mut biases = Vec::new();

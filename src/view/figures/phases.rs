@@ -1,4 +1,4 @@
-//! The rows of the figures that show the trade-off before, during and after a fault. They are the windows of the screen.
+//! Builds the figure rows for the trade-off before, during and after a fault. The phases match the terminal output's.
 
 use std::collections::BTreeMap;
 
@@ -12,27 +12,28 @@ use crate::results::outcomes::evidence::Counted;
 use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence};
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, name_of, p999_hint};
 
-/// Some settings in one phase: a row of a figure.
+/// A figure row: a set of settings in one phase.
 pub struct Stage<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
     table: &'a [Outcome],
     pub(super) window: Window,
-    /// Of reads, then of writes.
+    /// The read and write percentiles, in that order.
     stats: [Option<Stat>; 2],
 }
 
-/// One file of such a figure.
+/// The contents of one figure file.
 pub struct Stages<'a> {
     pub name: String,
-    /// The values on the other axes, after a comma; empty if there are none.
+    /// The values on the other axes, with a leading comma; empty if there are none.
     pub with: String,
     pub settings: Vec<&'a Setting<'a>>,
     pub rows: Vec<Stage<'a>>,
     pub notes: Vec<String>,
 }
 
-/// A file for each combination of the axes other than N, R, W and the fault. None if the results have no phases.
+/// Returns one figure per combination of the axes other than N, R, W and the fault; empty if the results have no
+/// phases.
 pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
     if settings.files.values.phases.is_empty() || settings.files.window.is_some() {
         return Vec::new();
@@ -53,38 +54,38 @@ pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
 fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&str>, name: String) -> Stages<'a> {
     let sweep = &settings.files.values;
     let mut rows = rows(&sweep.outcomes, group, fault_axis);
-    let drawn: Vec<_> = rows.iter().flat_map(Stage::outcomes).collect();
-    let stats = percentiles(settings, &drawn);
+    let row_outcomes: Vec<_> = rows.iter().flat_map(Stage::outcomes).collect();
+    let stats = percentiles(settings, &row_outcomes);
     for row in &mut rows {
         row.stats = stats;
     }
 
     let mut notes =
         vec!["All numbers are pooled over the seeds. A failed request counts as slower than any other.".into()];
-    if drawn.iter().any(|outcome| fails_writes_with_reads(outcome)) {
+    if row_outcomes.iter().any(|outcome| fails_writes_with_reads(outcome)) {
         notes.push(capital(WRITE_FAILS_WITH_READ) + ".");
     }
     if matches!(settings.request.percentile, None | Some("p999")) {
         notes.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All).map(|hint| capital(&hint) + "."));
     }
-    let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
-    Stages { name, with, settings: group.settings.clone(), rows, notes }
+    let title_suffix = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
+    Stages { name, with: title_suffix, settings: group.settings.clone(), rows, notes }
 }
 
-/// The percentiles of reads and of writes: the requested one, or else the highest that these outcomes have samples for.
+/// Selects the read and write percentiles: the requested one, or else the highest that `outcomes` have samples for.
 fn percentiles(settings: &Settings, outcomes: &[&Outcome]) -> [Option<Stat>; 2] {
-    let asked = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
-    SIDES.map(|class| asked.or(evidence::common_percentile(outcomes, class)))
+    let requested = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
+    SIDES.map(|class| requested.or(evidence::common_percentile(outcomes, class)))
 }
 
-/// Whether writes fail in the tail although their own level may not be the cause.
+/// Returns whether writes fail in the tail although their own consistency level may not be the cause.
 fn fails_writes_with_reads(outcome: &Outcome) -> bool {
     outcome.has_updates && SIDES.into_iter().all(|class| outcome.tail(class, Stat::P999).failures().is_some())
 }
 
-/// The axis that decides whether a setting has a fault.
+/// Returns the axis that determines whether a setting has a fault.
 fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
-    let decides = |axis: &&String| {
+    let determines_fault = |axis: &&String| {
         let mut by_value = BTreeMap::new();
         let is_consistent = settings.list.iter().all(|setting| {
             let healthy = is_healthy(&settings.files.values.outcomes, setting);
@@ -92,7 +93,7 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
         });
         is_consistent && [true, false].iter().all(|kind| by_value.values().any(|healthy| healthy == kind))
     };
-    settings.axes.iter().find(decides).map(String::as_str)
+    settings.axes.iter().find(determines_fault).map(String::as_str)
 }
 
 fn is_healthy(table: &[Outcome], setting: &Setting) -> bool {
@@ -136,12 +137,12 @@ impl<'a> Stage<'a> {
         self.settings.iter().filter_map(|setting| self.outcome(setting)).collect()
     }
 
-    /// Chooses the percentiles for this stage alone, so that a short fault does not lower those of the healthy time.
+    /// Selects percentiles for this row alone, so that a short fault does not lower those of the fault-free phase.
     pub fn with_own_percentiles(self, settings: &Settings) -> Stage<'a> {
         Stage { stats: percentiles(settings, &self.outcomes()), ..self }
     }
 
-    /// The name of the percentile of reads or of writes, such as `P99.9`.
+    /// Returns the name of the read or write percentile, such as `P99.9`.
     pub fn percentile(&self, side: Parameter) -> String {
         name_of(self.stats[usize::from(side == Parameter::W)].unwrap_or(Stat::P50))
     }

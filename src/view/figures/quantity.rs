@@ -1,4 +1,4 @@
-//! The labels and axes of the numbers in custom figures.
+//! Builds the labels and axes for the metrics in custom figures.
 
 use super::common::{axis, capital, metric_name, plural, with_unit};
 use crate::check::expectation::{Narrow, Query};
@@ -9,7 +9,7 @@ use crate::scenario::show::custom::{POOLED, Plotted, Source};
 use crate::view::percentile::Percentile;
 use crate::view::place::narrow_words;
 
-/// What stands between the label of a number and that of its baseline.
+/// The separator between a metric's label and its baseline's label.
 pub(super) const RELATIVE: &str = ", relative to ";
 
 impl Plotted {
@@ -17,21 +17,21 @@ impl Plotted {
         match &self.source {
             Source::Metric(metric) => metric.unit(),
             Source::Failures(_) => Unit::Fraction,
-            Source::Samples(of) => of.p99().unit(),
+            Source::Samples(distribution) => distribution.p99().unit(),
             Source::Column if self.column.ends_with("_ms") => Unit::Ms,
             Source::Column => Unit::Count,
         }
     }
 
-    /// What it measures, and the unit.
     fn name(&self) -> (String, &'static str) {
         match &self.source {
             Source::Metric(metric) => metric_name(&format!("{POOLED}{}", metric.column())),
             Source::Failures(class) if class.single_op() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
             Source::Failures(class) => (format!("Failed {}", plural(class.as_str())), ""),
-            Source::Samples(of) => {
-                (capital(of.p99().label().trim_start_matches("P99 ")), metric_name(&of.p99().column()).1)
-            }
+            Source::Samples(distribution) => (
+                capital(distribution.p99().label().trim_start_matches("P99 ")),
+                metric_name(&distribution.p99().column()).1,
+            ),
             Source::Column => metric_name(&self.column),
         }
     }
@@ -44,7 +44,7 @@ impl Plotted {
         self.narrowed(self.name().0)
     }
 
-    /// A short label for its line, such as `get P99.9`.
+    /// Returns a short line label, such as `get P99.9`.
     pub(super) fn line_label(&self) -> String {
         let path = self.metric().map_or(self.column.clone(), Metric::to_string);
         let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
@@ -61,12 +61,12 @@ impl Plotted {
     }
 }
 
-/// The label of an axis that several numbers with the same unit share.
-pub fn shared_label(numbers: &[&Plotted]) -> String {
-    let are_latencies = numbers.iter().all(|number| number.column.contains(".latency"));
-    match numbers[0].unit() {
-        _ if numbers.len() == 1 => numbers[0].axis().label,
-        _ if numbers.iter().all(|number| number.column == numbers[0].column) => with_unit(numbers[0].name()),
+/// Returns the label for an axis shared by metrics with the same unit.
+pub fn shared_label(metrics: &[&Plotted]) -> String {
+    let are_latencies = metrics.iter().all(|metric| metric.column.contains(".latency"));
+    match metrics[0].unit() {
+        _ if metrics.len() == 1 => metrics[0].axis().label,
+        _ if metrics.iter().all(|metric| metric.column == metrics[0].column) => with_unit(metrics[0].name()),
         Unit::Ms if are_latencies => "Latency (ms)".into(),
         Unit::Ms => "Time (ms)".into(),
         Unit::Count => "Count".into(),
@@ -78,12 +78,12 @@ pub fn shared_label(numbers: &[&Plotted]) -> String {
     }
 }
 
-/// All labels that figures may give to the number called `text`.
+/// Returns every label that a figure may give the metric named `text`.
 pub fn labels_of(text: &str) -> Vec<String> {
-    let of_medians = text.parse::<Query>().ok().filter(|query| query.narrow == Narrow::default());
-    let of_medians = of_medians.map(|query| with_unit(metric_name(&query.metric.column())));
+    let median_label = text.parse::<Query>().ok().filter(|query| query.narrow == Narrow::default());
+    let median_label = median_label.map(|query| with_unit(metric_name(&query.metric.column())));
     let labels = Plotted::named(text, &[])
         .into_iter()
         .flat_map(|plotted| [plotted.axis().label, plotted.line_label(), plotted.label()]);
-    of_medians.into_iter().chain(labels).collect()
+    median_label.into_iter().chain(labels).collect()
 }

@@ -1,4 +1,4 @@
-//! Every choice of R and W in a grid for each N: its harms in the cells, its latencies in the margins.
+//! Plots one R×W grid per N, with harms in the cells and latencies in the margins.
 
 use super::availability::{fault_words, worst_failures};
 use super::common::{Estimate, capital, distinct};
@@ -21,7 +21,7 @@ const GUARANTEED: &str = "✓";
 const NONE_SEEN: &str = "0";
 const MEDIAN_ZERO: &str = "0*";
 
-/// A figure for each combination of the axes other than N, R and W.
+/// Builds one figure per combination of the axes other than N, R and W.
 pub fn grids(settings: &Settings) -> Vec<Grids> {
     let groups = levels::groups(settings);
     if groups.is_empty() {
@@ -37,22 +37,22 @@ pub fn grids(settings: &Settings) -> Vec<Grids> {
     with_shared_shades(figures)
 }
 
-/// The grids before, during and after a fault.
+/// Builds the grids for before, during and after a fault.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
     with_shared_shades(phases::files(settings, name).into_iter().map(|file| stages_figure(settings, file)).collect())
 }
 
 fn stages_figure(settings: &Settings, file: Stages) -> Grids {
     let mut sections = Vec::new();
-    for stage in &file.rows {
-        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
+    for phase in &file.rows {
+        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| phase.percentile(side));
         let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
-        let stale = stage_section(stage, HarmKind::StaleReads, Some(stage));
+        let stale = stage_section(phase, HarmKind::StaleReads, Some(phase));
         sections.push(Section { margin_note: format!("Margins: {names} (ms)"), ..stale });
 
-        let mut failures = stage.settings.iter().filter_map(|setting| stage.harm(setting, HarmKind::FailedOperations));
+        let mut failures = phase.settings.iter().filter_map(|setting| phase.harm(setting, HarmKind::FailedOperations));
         if failures.any(|harm| harm.zero().is_none()) {
-            sections.push(stage_section(stage, HarmKind::FailedOperations, None));
+            sections.push(stage_section(phase, HarmKind::FailedOperations, None));
         }
     }
 
@@ -79,11 +79,11 @@ fn stages_figure(settings: &Settings, file: Stages) -> Grids {
     }
 }
 
-fn stage_section(stage: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) -> Section {
+fn stage_section(phase: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) -> Section {
     Section {
-        title: format!("{}: {} (%)", stage.title, kind.words()),
+        title: format!("{}: {} (%)", phase.title, kind.words()),
         margin_note: String::new(),
-        grids: grids_by_n(&stage.settings, margins, &|setting| harm_cell(setting, stage.harm(setting, kind))),
+        grids: grids_by_n(&phase.settings, margins, &|setting| harm_cell(setting, phase.harm(setting, kind))),
     }
 }
 
@@ -109,40 +109,47 @@ fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
 }
 
 fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<Grids> {
-    let all = &group.settings[..];
+    let members = &group.settings[..];
     let mut kinds = HarmKind::in_grids();
     kinds.retain(|&kind| {
-        all.iter().filter_map(|setting| setting.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
+        members
+            .iter()
+            .filter_map(|setting| setting.harm(kind))
+            .any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
     });
-    let failures: Vec<_> = all.iter().filter_map(|setting| worst_failures(setting)).collect();
-    let mut notes = latencies.notes(settings, all, &[Parameter::R, Parameter::W]);
+    let failures: Vec<_> = members.iter().filter_map(|setting| worst_failures(setting)).collect();
+    let mut notes = latencies.notes(settings, members, &[Parameter::R, Parameter::W]);
     notes.push(margin_note());
     let mut sections: Vec<Section> = Vec::new();
     for &kind in &kinds {
         // Only the first section has the latencies in its margins.
         let margins = sections.is_empty().then_some(latencies as &dyn Measures);
-        let aside = margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name()));
+        let margin_label = margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name()));
         let harm = capital(kind.words());
         if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.share > 0.0) {
             let run = if failures.iter().all(|worst| worst.is_pooled) { "" } else { ", median run" };
-            let title = format!("{harm} {}{run} (%)", fault_words(all));
-            sections.push(Section { title, margin_note: aside, grids: grids_by_n(all, margins, &failures_cell) });
+            let title = format!("{harm} {}{run} (%)", fault_words(members));
+            sections.push(Section {
+                title,
+                margin_note: margin_label,
+                grids: grids_by_n(members, margins, &failures_cell),
+            });
         } else {
-            let grids = grids_by_n(all, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
-            sections.push(Section { title: format!("{harm} (%)"), margin_note: aside, grids });
+            let grids = grids_by_n(members, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
+            sections.push(Section { title: format!("{harm} (%)"), margin_note: margin_label, grids });
         }
     }
 
-    notes.extend(zero_note(all, &kinds));
-    let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
+    notes.extend(zero_note(members, &kinds));
+    let title_suffix = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
     Some(Grids {
         name: String::new(),
         scale_max: 0.0,
         scale_min: 0.0,
         is_percent: true,
-        title: format!("{} by R and W{with}", capital(kinds.first()?.words())),
+        title: format!("{} by R and W{title_suffix}", capital(kinds.first()?.words())),
         subtitle: settings.about("Darker is worse."),
-        legend: legend(all, &sections),
+        legend: legend(members, &sections),
         sections,
         notes,
     })
@@ -160,23 +167,23 @@ fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Se
 }
 
 fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: Option<&dyn Measures>) -> GridAxis {
-    let mut side = GridAxis {
+    let mut axis = GridAxis {
         key: parameter.letter().into(),
         labels: parameter.values(settings),
         margin_title: operation.into(),
         margin: Vec::new(),
     };
-    if let Some(measures) = margins {
+    if let Some(metrics) = margins {
         for (_, members) in parameter.split(settings) {
-            let tails = members.iter().filter_map(|setting| measures.tail(setting, parameter));
+            let tails = members.iter().filter_map(|setting| metrics.tail(setting, parameter));
             let known: Vec<_> = tails.filter(|cell| cell.size().is_some()).collect();
-            side.margin.push(margin(&known));
+            axis.margin.push(margin(&known));
         }
     }
-    side
+    axis
 }
 
-/// If failures reach the percentile in any setting of a row or column, their share stands in the place of its times.
+/// Formats a row's or column's latency, or its failure rate if failures reach the percentile in any of its settings.
 fn margin(tails: &[Cell]) -> String {
     if let Some(failed) = failed_range(tails.iter().filter_map(|tail| tail.failures())) {
         return format!(
@@ -185,8 +192,8 @@ fn margin(tails: &[Cell]) -> String {
         );
     }
     let times: Vec<_> = tails.iter().filter_map(|tail| tail.value.ok()).collect();
-    match [f64::min, f64::max].map(|end| times.iter().copied().reduce(end)) {
-        [Some(least), Some(most)] if most > SIMILAR * least => format!("{}–{}", two_digits(least), two_digits(most)),
+    match [f64::min, f64::max].map(|pick| times.iter().copied().reduce(pick)) {
+        [Some(min), Some(max)] if max > SIMILAR * min => format!("{}–{}", two_digits(min), two_digits(max)),
         [Some(_), _] => two_digits(median(&times)),
         [None, _] => "–".into(),
     }
@@ -205,7 +212,7 @@ fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> GridCell {
         None => "–".into(),
         Some(0.0) => zero.into(),
         Some(0.995..1.0) => ">99".into(),
-        Some(share) => two_digits(100.0 * share),
+        Some(rate) => two_digits(100.0 * rate),
     };
     GridCell {
         value,
@@ -224,12 +231,12 @@ fn harm_cell(setting: &Setting, harm: Option<Cell>) -> GridCell {
 
 fn failures_cell(setting: &Setting) -> GridCell {
     let worst = worst_failures(setting);
-    let is_of_all_runs = worst.as_ref().is_some_and(|worst| worst.is_pooled)
+    let covers_all_runs = worst.as_ref().is_some_and(|worst| worst.is_pooled)
         || setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0);
     cell(
         setting,
         worst.map(|worst| (worst.share, worst.interval)),
-        if is_of_all_runs { NONE_SEEN } else { MEDIAN_ZERO },
+        if covers_all_runs { NONE_SEEN } else { MEDIAN_ZERO },
     )
 }
 
@@ -239,24 +246,24 @@ fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<LegendEntry> {
     let rule = if has_named_levels(settings) { "reads and writes always overlap" } else { "R+W>N" };
     let overlap = match cells.iter().filter(|cell| cell.is_past_boundary).count() {
         0 => LegendSymbol::None.with_label("in every cell, a read may miss a write's replicas"),
-        beyond if beyond == cells.len() => LegendSymbol::None.with_label(format!("{rule} in every cell")),
+        count if count == cells.len() => LegendSymbol::None.with_label(format!("{rule} in every cell")),
         _ => LegendSymbol::Border.with_label(format!("beyond it, {rule}")),
     };
 
-    let mut keys = vec![overlap];
+    let mut entries = vec![overlap];
     for (text, meaning) in [
         (GUARANTEED, "never (guaranteed)"),
         (NONE_SEEN, "none seen"),
         (MEDIAN_ZERO, "some failed, but at other times or in few runs"),
     ] {
         if cells.iter().any(|cell| cell.text == text) {
-            keys.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
+            entries.push(LegendSymbol::None.with_label(format!("{text}: {meaning}")));
         }
     }
     let overlapping = settings.iter().filter(|setting| setting.overlaps());
     let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
     if !reasons.is_empty() {
-        keys.push(LegendSymbol::None.with_label(format!("Overlap is no guarantee here: {reasons}.")));
+        entries.push(LegendSymbol::None.with_label(format!("Overlap is no guarantee here: {reasons}.")));
     }
-    keys
+    entries
 }

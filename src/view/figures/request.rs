@@ -7,25 +7,25 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::sweep::axis_called;
 
-/// Which settings and which numbers to draw.
+/// Selects the settings and statistics to plot.
 #[derive(Clone, Debug, Default)]
 pub struct Request {
-    /// Axes and values. A setting must have one of the values on each of the axes.
+    /// Pairs of axis and value. A setting must match one of the values on each listed axis.
     pub only: Vec<(String, String)>,
-    /// The percentile of latencies, as in the names of metrics.
+    /// The latency percentile, spelled as in metric names.
     pub percentile: Option<&'static str>,
-    /// Whether figures are drawn even from little data.
+    /// Whether to build figures even from sparse data.
     pub includes_sparse: bool,
-    /// Whether numbers are medians of the runs, whatever their kind.
+    /// Whether to use the median over runs for every kind of metric.
     pub medians: bool,
 }
 
-/// A setting's value on an axis. N, R and W have a value even if the sweep has no axis of that name.
+/// Returns a setting's value on `axis`. N, R and W have values even if the sweep has no such axis.
 pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
     let lower = axis.to_lowercase();
     let levels = setting.levels.as_ref();
-    let called = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
-    match (called, lower.as_str()) {
+    let matched_axis = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
+    match (matched_axis, lower.as_str()) {
         (Some(axis), _) => setting.values.get(axis).cloned(),
         (None, "n") => Some(setting.n.to_string()),
         (None, "r") => Some(levels.map_or(setting.r.to_string(), |levels| levels.r.clone())),
@@ -45,7 +45,7 @@ impl Request {
     /// Normalizes each value to the spelling that its axis uses.
     ///
     /// # Errors
-    /// The sweep lacks an axis or a value, or no setting is left.
+    /// Fails if the sweep lacks an axis or value, or if no setting matches.
     pub fn resolve(&mut self, sweep: &SummaryOfSweep) -> Result<(), InputError> {
         for (axis, wanted) in &mut self.only {
             let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value_on(setting, axis)).collect();
@@ -63,7 +63,7 @@ impl Request {
             };
             wanted.clone_from(label);
         }
-        let is_any = self.only.is_empty() || sweep.settings.iter().any(|setting| self.chooses(setting));
-        if is_any { Ok(()) } else { Err(InputError::new("no setting has all of these values").field("--where")) }
+        let has_match = self.only.is_empty() || sweep.settings.iter().any(|setting| self.chooses(setting));
+        if has_match { Ok(()) } else { Err(InputError::new("no setting has all of these values").field("--where")) }
     }
 }

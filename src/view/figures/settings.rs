@@ -1,4 +1,4 @@
-//! The settings of a sweep as figures need them: their labels, and their cells.
+//! Wraps a sweep's settings with the labels, styles and cells that figures need.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,28 +24,27 @@ use crate::results::summary::{Levels, SettingOfSweep};
 use crate::scenario::sweep::written_name;
 use std::rc::Rc;
 
-/// The axes that are N, R and W.
+/// The names of the N, R and W axes.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
 
 /// One setting of a sweep.
 pub struct Setting<'a> {
     pub number: usize,
-    /// Name and value on each axis.
+    /// The axis name and value for each axis.
     values: Vec<(String, &'a str)>,
     /// N, R and W as the scenario spells them, which need not be numbers.
     quorum: [String; 3],
     /// The N, R and W that clients use; R and W may be the names of consistency levels, or lists where groups differ.
     pub levels: [String; 3],
     pub stored: &'a SettingOfSweep,
-    /// The names of its windows.
+    /// The window names.
     pub windows: Vec<&'a str>,
     pub staleness: Vec<Row<'a>>,
     pub harms: Vec<Harm>,
     /// The setting's verdict on each bound of the sweep.
     pub fit: Option<SettingFit>,
-    /// The setting's rank in the answer. Settings that meet all bounds come first.
+    /// The rank in the recommendation. Settings that meet all bounds come first.
     pub rank: usize,
-    /// Whether the answer recommends this setting.
     pub is_answer: bool,
     /// The number of a setting that Pareto-dominates this setting.
     pub dominated_by: Option<usize>,
@@ -53,12 +52,12 @@ pub struct Setting<'a> {
 }
 
 impl<'a> Setting<'a> {
-    /// A default point that is linked to this setting.
+    /// Returns a default point linked to this setting.
     pub fn point(&self) -> Point {
         Point { setting: Some(self.number as u64), ..Point::default() }
     }
 
-    /// The value on an axis; empty if there is no such axis.
+    /// Returns the value on `axis`; empty if there is no such axis.
     pub fn value(&self, axis: &str) -> &'a str {
         self.values.iter().find(|(name, _)| name == axis).map_or("", |(_, value)| value)
     }
@@ -79,12 +78,12 @@ impl<'a> Setting<'a> {
         self.numbers.cell(&in_window(metric, window), self.number)
     }
 
-    /// Its cell in a column of the stored tables. The window `all` is the whole run.
+    /// Returns this setting's cell in a stored column. The window `all` is the whole run.
     pub(super) fn column(&self, column: &str, window: &str) -> Cell {
         self.numbers.cell_in(column, window, self.number)
     }
 
-    /// The share of a harm in its whole runs.
+    /// Returns a harm's rate over whole runs.
     pub(super) fn harm_cell(&self, kind: HarmKind) -> Option<Cell> {
         self.harm(kind).map(|harm| self.stored.harm_cell(harm))
     }
@@ -94,7 +93,8 @@ pub(crate) fn in_window(metric: Metric, window: &str) -> Query {
     Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
 }
 
-/// The name of an axis for a title. The last word of a path, such as `every`, says too little, so it gets the rest too.
+/// Returns an axis name for a title. A last path segment such as `every` says too little, so it is expanded to its
+/// path.
 pub(super) fn qualified_axis_name(numbers: &Numbers, axis: &str) -> String {
     let name = written_name(axis);
     match numbers.parts.axis_paths.iter().find(|(known, _)| known == axis) {
@@ -105,20 +105,20 @@ pub(super) fn qualified_axis_name(numbers: &Numbers, axis: &str) -> String {
     }
 }
 
-/// Whether every read has a replica in common with every write.
+/// Returns whether every read shares a replica with every write.
 pub fn overlaps(setting: &SettingOfSweep) -> bool {
     let by_count = u32::from(setting.r) + u32::from(setting.w) > u32::from(setting.n);
     setting.levels.as_ref().map_or(by_count, |levels| levels.overlap.key() == "always")
 }
 
-/// `Ok` if the configuration rules a harm out, otherwise the reason why it does not; `None` if the results do not say.
+/// Returns `Ok` if the configuration rules out a harm, `Err` with the reason if not, or `None` if unknown.
 pub fn guarantee(setting: &SettingOfSweep, kind: HarmKind) -> Option<Result<(), &str>> {
     let property = kind.in_catalogue().declaration().ruled_out_by?.name();
     let found = setting.guarantees.iter().find(|guarantee| guarantee.property == property)?;
     Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
 }
 
-/// The settings of a sweep and how they are named.
+/// The selected settings of a sweep, and their labels.
 pub struct Settings<'a> {
     pub files: &'a SweepFiles,
     pub request: &'a Request,
@@ -129,7 +129,7 @@ pub struct Settings<'a> {
     pub axes: Vec<String>,
     /// Whether only N, R and W vary, in which case labels have the form `3/1/2`.
     pub are_quorums: bool,
-    /// The fewest and the most seeds of a setting.
+    /// The minimum and maximum number of seeds per setting.
     pub seeds: (u64, u64),
     pub answer: Option<&'a Answer>,
     pub frontier: Option<&'a Frontier>,
@@ -137,7 +137,7 @@ pub struct Settings<'a> {
     pub(super) numbers: Rc<Numbers<'a>>,
 }
 
-/// The rows of a table by setting. Searching the table for each setting would take quadratic time.
+/// Groups a table's rows by setting. Searching the table for each setting would take quadratic time.
 fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     let mut rows: BTreeMap<&str, Vec<Row<'_>>> = BTreeMap::new();
     for row in table.rows() {
@@ -146,21 +146,21 @@ fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     rows
 }
 
-/// N, R and W as clients use them. A word that the user has given to a value of such an axis is kept.
+/// Returns N, R and W as clients use them, but keeps a non-numeric label that the user gave an axis value.
 fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
-    std::array::from_fn(|at| {
-        let label = setting.values.get(QUORUM_AXES[at]).map_or("", String::as_str);
-        let level = &levels[at];
-        let is_word = !label.is_empty() && label.parse::<u8>().is_err() && !level.contains(Levels::SEPARATOR);
-        if is_word { label.into() } else { level.clone() }
+    std::array::from_fn(|index| {
+        let label = setting.values.get(QUORUM_AXES[index]).map_or("", String::as_str);
+        let level = &levels[index];
+        let is_named = !label.is_empty() && label.parse::<u8>().is_err() && !level.contains(Levels::SEPARATOR);
+        if is_named { label.into() } else { level.clone() }
     })
 }
 
-/// What figures name lines by besides the axes: the R and W that clients use, and `N/R/W`.
-fn quorum_dimensions(all: &[Setting]) -> Vec<(String, Vec<String>)> {
-    let triples: Vec<_> = all.iter().map(|setting| setting.quorum.join("/")).collect();
-    let all = Vec::from_iter(all);
-    let levels = [Parameter::R, Parameter::W].map(|parameter| (parameter.letter().into(), parameter.values(&all)));
+/// Returns the dimensions other than axes that name lines: the clients' R and W, and `N/R/W`.
+fn quorum_dimensions(settings: &[Setting]) -> Vec<(String, Vec<String>)> {
+    let triples: Vec<_> = settings.iter().map(|setting| setting.quorum.join("/")).collect();
+    let settings = Vec::from_iter(settings);
+    let levels = [Parameter::R, Parameter::W].map(|parameter| (parameter.letter().into(), parameter.values(&settings)));
     levels.into_iter().chain([(QUORUMS.into(), distinct(triples.iter().map(String::as_str)))]).collect()
 }
 
@@ -175,18 +175,18 @@ impl<'a> Settings<'a> {
         let numbers = Rc::new(numbers);
         let mut staleness = by_setting(&files.staleness);
         let mut list = Vec::new();
-        for about in &files.values.settings {
-            let named = about.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
-            let (r, w) = named.unwrap_or_else(|| (about.r.to_string(), about.w.to_string()));
-            let levels = [about.n.to_string(), r, w];
+        for stored in &files.values.settings {
+            let named_levels = stored.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
+            let (r, w) = named_levels.unwrap_or_else(|| (stored.r.to_string(), stored.w.to_string()));
+            let levels = [stored.n.to_string(), r, w];
             list.push(Setting {
-                number: about.setting,
-                values: about.values.0.iter().map(|(axis, value)| (axis.clone(), value.as_str())).collect(),
-                quorum: quorum(about, &levels),
+                number: stored.setting,
+                values: stored.values.0.iter().map(|(axis, value)| (axis.clone(), value.as_str())).collect(),
+                quorum: quorum(stored, &levels),
                 levels,
-                stored: about,
-                windows: numbers.windows(about.setting).collect(),
-                staleness: staleness.remove(&*about.setting.to_string()).unwrap_or_default(),
+                stored,
+                windows: numbers.windows(stored.setting).collect(),
+                staleness: staleness.remove(&*stored.setting.to_string()).unwrap_or_default(),
                 harms: Vec::new(),
                 fit: None,
                 rank: 0,
@@ -215,63 +215,62 @@ impl<'a> Settings<'a> {
         settings
     }
 
-    /// Gives each setting its harms and verdicts.
     fn add_advice(&mut self) {
         let mut settings: BTreeMap<usize, &mut Setting> =
             self.list.iter_mut().map(|setting| (setting.number, setting)).collect();
-        let mut change =
-            |number: usize, change: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|setting| change(setting));
+        let mut update =
+            |number: usize, update: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|setting| update(setting));
         for &harm in &self.files.values.harms {
-            change(harm.setting, &|setting| setting.harms.push(harm));
+            update(harm.setting, &|setting| setting.harms.push(harm));
         }
         for (rank, fit) in self.answer.iter().flat_map(|answer| &answer.settings).enumerate() {
-            change(fit.setting, &|setting| (setting.fit, setting.rank) = (Some(fit.clone()), rank));
+            update(fit.setting, &|setting| (setting.fit, setting.rank) = (Some(fit.clone()), rank));
         }
         for best in self.answer.iter().flat_map(|answer| &answer.best) {
-            change(*best, &|setting| setting.is_answer = true);
+            update(*best, &|setting| setting.is_answer = true);
         }
         for dominated in self.frontier.iter().flat_map(|frontier| &frontier.dominated) {
-            change(dominated.setting as usize, &|setting| {
+            update(dominated.setting as usize, &|setting| {
                 setting.dominated_by = dominated.by.first().map(|by| *by as usize)
             });
         }
     }
 
-    /// The setting with this number, if the request has selected it.
+    /// Returns the setting with this number, if the request selects it.
     pub fn numbered(&self, number: usize) -> Option<&Setting<'a>> {
         self.list.get(self.list.binary_search_by_key(&number, |setting| setting.number).ok()?)
     }
 
-    /// Whether any of the selected settings has a column for its whole runs.
+    /// Returns whether any selected setting has a whole-run value in `column`.
     pub fn has(&self, column: &str) -> bool {
         self.list.iter().any(|setting| setting.column(column, "all").size().is_some())
     }
 
-    /// Warnings that the answer may be too optimistic.
+    /// Returns warnings that the recommendation may be too optimistic.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", capital(text)))
     }
 
-    /// The requested window, or else the window in which the Pareto frontier compares latency.
+    /// Returns the requested window, or else the one in which the Pareto frontier compares latency.
     pub fn latency_window(&self) -> &'a str {
         self.files.window.as_deref().or(self.frontier.map(|frontier| frontier.window)).unwrap_or("all")
     }
 
-    /// The window of the harms.
+    /// Returns the window in which harms are measured.
     pub fn harm_window(&self) -> &'a str {
         self.files.window.as_deref().unwrap_or("all")
     }
 
-    /// The label of an axis, with its window if runs have faults.
+    /// Appends the window to an axis label. The whole run is named only if it has faults.
     pub fn in_window(&self, label: &str, window: &str) -> String {
         Settings::in_window_of(&Vec::from_iter(&self.list), label, window)
     }
 
-    /// As [`Settings::in_window`], in a figure of some settings.
-    pub fn in_window_of(drawn: &[&Setting], label: &str, window: &str) -> String {
-        let windows = || drawn.iter().flat_map(|setting| &setting.windows).copied();
-        let of_faults = drawn.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
-        let faults = match &distinct(of_faults.filter(|name| *name != "recovery"))[..] {
+    /// Like [`Settings::label_with_window`], for a subset of the settings.
+    pub fn in_window_of(subset: &[&Setting], label: &str, window: &str) -> String {
+        let windows = || subset.iter().flat_map(|setting| &setting.windows).copied();
+        let fault_windows = subset.iter().flat_map(|setting| setting.numbers.step_windows(setting.number));
+        let faults = match &distinct(fault_windows.filter(|name| *name != "recovery"))[..] {
             [only] => format!("{only:?}"),
             _ => "faults".into(),
         };
@@ -282,23 +281,23 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// The values on an axis, in the order of their first occurrence.
+    /// Returns the values on `axis` in order of first occurrence.
     pub fn values(&self, axis: &str) -> Vec<String> {
         distinct(self.list.iter().map(|setting| setting.value(axis)))
     }
 
-    /// An axis with the name of each setting; `None` for a single setting or for too many.
+    /// Returns an axis of setting names, or `None` for one setting or too many.
     pub fn as_axis(&self) -> Option<Axis> {
         if !(2..=NAMES_MAX).contains(&self.list.len()) {
             return None;
         }
-        // The names hold only values, since the title of the axis names the parameters.
+        // The names hold only values, since the axis title names the parameters.
         let separator = if self.are_quorums { "/" } else { ", " };
         let names = self.list.iter().map(|setting| self.parts(setting).join(separator));
         Some(axis(self.axis_title(), Scale::Names(names.collect()), Form::Plain))
     }
 
-    /// The headings of the [`parts`](Settings::parts) of a label.
+    /// Returns the headings for [`Settings::label_parts`].
     pub fn keys(&self) -> Vec<String> {
         if self.are_quorums {
             QUORUM_AXES.map(str::to_uppercase).to_vec()
@@ -307,7 +306,7 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// N, R and W of a setting, or its values on the axes that vary.
+    /// Returns a setting's N, R and W, or its values on the varying axes.
     pub fn parts(&self, setting: &Setting) -> Vec<String> {
         if self.are_quorums {
             setting.quorum.iter().map(|part| shortened(part)).collect()
@@ -316,12 +315,12 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// The title of an axis that lists settings.
+    /// Returns the title of an axis that lists settings.
     pub fn axis_title(&self) -> String {
         self.keys().join(if self.are_quorums { "/" } else { ", " })
     }
 
-    /// What the settings differ in, for the title of a figure.
+    /// Names the varying axes for a figure title.
     pub fn varied(&self) -> String {
         if self.are_quorums {
             return self.axis_title();
@@ -329,7 +328,7 @@ impl<'a> Settings<'a> {
         self.axes.iter().map(|axis| qualified_axis_name(&self.numbers, axis)).collect::<Vec<_>>().join(", ")
     }
 
-    /// The label of a setting: `3/1/2`, or its values on the axes that vary.
+    /// Returns a setting's label: `3/1/2`, or its values on the varying axes.
     pub fn label(&self, setting: &Setting) -> String {
         if self.are_quorums {
             return self.parts(setting).join("/");
@@ -346,13 +345,13 @@ impl<'a> Settings<'a> {
         self.axes.iter().map(part).collect::<Vec<_>>().join(", ")
     }
 
-    /// The label of a setting with only its values on `axes`.
+    /// Returns a setting's label with only its values on `axes`.
     pub fn label_on(&self, setting: &Setting, axes: &[String]) -> String {
         let parts: Vec<String> = axes.iter().map(|axis| value_label(axis, setting.value(axis))).collect();
         if parts.is_empty() { format!("setting {}", setting.number) } else { parts.join(", ") }
     }
 
-    /// The style of the line that has the [`label`](Settings::label) of a setting.
+    /// Returns the style of the line named by a setting's [`label`](Settings::label).
     pub(super) fn style(&self, setting: &Setting) -> usize {
         if self.are_quorums {
             self.styles.of(&[(QUORUMS, &setting.quorum.join("/"))])
@@ -361,37 +360,39 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// The style of the line that has a setting's values on `axes`.
+    /// Returns the style of the line named by a setting's values on `axes`.
     pub(super) fn style_on(&self, setting: &Setting, axes: &[String]) -> usize {
         self.styles.of(&axes.iter().map(|axis| (axis.as_str(), setting.value(axis))).collect::<Vec<_>>())
     }
 
-    /// The subtitle of a figure that is labelled with settings.
-    pub fn subtitle_with_keys(&self, points: &str) -> String {
+    /// Builds the subtitle for a figure labelled with settings.
+    pub fn subtitle_with_keys(&self, description: &str) -> String {
         let has_key = self.are_quorums || self.axes.len() > 1;
         let key = if has_key { format!(" Labels are {}.", self.axis_title()) } else { String::new() };
-        format!("{}{key}", self.about(points))
+        format!("{}{key}", self.about(description))
     }
 
-    /// The subtitle of a figure. It ends with `points`, which says what the points and intervals are.
-    pub fn about(&self, points: &str) -> String {
+    /// Builds a figure's subtitle. It ends with `description`, which explains the points and intervals.
+    pub fn about(&self, description: &str) -> String {
         let settings = match self.list.len() {
             1 => "one setting".to_string(),
             count => format!("{} settings", apart(&count.to_string())),
         };
         let scenario = super::common::scenario_label(&self.files.values.scenario, self.files.values.setup.as_ref());
-        let only: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
+        let filters: String = self.request.only.iter().map(|(axis, value)| format!(", {axis}={value}")).collect();
         let worker = super::common::one_worker_note(self.files.values.assumes_one_worker);
         let window: String =
             self.files.window.iter().map(|name| format!(", {}", super::common::window_words(name))).collect();
-        format!("{scenario}{only}{window}: {settings}, {}{worker}. {points}", self.seeds_text()).trim_end().to_string()
+        format!("{scenario}{filters}{window}: {settings}, {}{worker}. {description}", self.seeds_text())
+            .trim_end()
+            .to_string()
     }
 
-    /// The seeds in words: `seed 1`, `seeds 1–5` or their count.
+    /// Formats the seeds as `seed 1`, `seeds 1–5` or a count.
     fn seeds_text(&self) -> String {
         let seeds = &self.files.values.seeds;
         match (self.seeds, &seeds[..]) {
-            ((least, most), _) if least < most => format!("{least} to {most} seeds each"),
+            ((min, max), _) if min < max => format!("{min} to {max} seeds each"),
             (_, []) => "no seed".into(),
             (_, [only]) => format!("seed {only}"),
             (_, [first, .., last]) if last - first + 1 == seeds.len() as u64 => format!("seeds {first}–{last}"),
@@ -399,9 +400,9 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// Describes the points and intervals of some numbers of one metric.
-    pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Cell>) -> String {
-        let known: Vec<_> = numbers
+    /// Describes the points and intervals in one metric's cells.
+    pub(super) fn description<'r>(&self, cells: impl IntoIterator<Item = &'r Cell>) -> String {
+        let known: Vec<_> = cells
             .into_iter()
             .filter(|cell| !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1)
             .collect();
@@ -424,13 +425,13 @@ impl<'a> Settings<'a> {
     }
 
     fn of_medians(&self, omitted_runs: usize) -> String {
-        let least = self.seeds.0.saturating_sub(omitted_runs as u64);
-        let most = self.seeds.1;
-        let levels = (least..=most).map(|seeds| level(seeds.max(2) as usize));
+        let min = self.seeds.0.saturating_sub(omitted_runs as u64);
+        let max = self.seeds.1;
+        let levels = (min..=max).map(|seeds| level(seeds.max(2) as usize));
         let level = percent(levels.fold(1.0, f64::min));
-        match most {
+        match max {
             0 | 1 => "One run per setting, so no intervals.".into(),
-            _ if least < most => format!("Medians over the seeds, with confidence intervals of at least {level}."),
+            _ if min < max => format!("Medians over the seeds, with confidence intervals of at least {level}."),
             _ => format!("Medians over the seeds, with {level} confidence intervals."),
         }
     }

@@ -1,4 +1,4 @@
-//! Numbers the styles of lines by all settings of the results, so that a label looks the same in every figure.
+//! Assigns line styles based on all settings in the results, so that a label looks the same in every figure.
 
 use std::collections::BTreeMap;
 
@@ -12,38 +12,38 @@ use crate::scenario::sweep::written_name;
 pub(super) const QUORUMS: &str = "N/R/W";
 
 pub(super) struct Styles {
-    /// The dimensions in the order of the sweep, each with the number of styles that its values take.
+    /// The dimensions in sweep order, each with the number of styles that its values use.
     dimensions: Vec<(String, usize)>,
     by_label: BTreeMap<String, usize>,
-    /// The labels of the metrics that share a figure of `show`.
+    /// The labels of metrics that share a `show` figure.
     metrics: Vec<String>,
 }
 
-/// A value as a reader tells it from others: `R=1` is not `W=1`, but `quorum` is the same word on any axis.
+/// Returns the key that identifies a value: `R=1` differs from `W=1`, but `quorum` is the same on any axis.
 fn label(dimension: &str, value: &str) -> String {
     let is_bare = !value_label(dimension, value).contains('=');
     if is_bare { value.into() } else { format!("{}={value}", written_name(dimension).to_lowercase()) }
 }
 
 impl Styles {
-    /// `derived` are further dimensions with their values, such as the R that clients use.
+    /// Assigns the styles. `derived` lists extra dimensions with their values, such as the clients' R.
     pub fn new(numbers: &Numbers, derived: Vec<(String, Vec<String>)>) -> Styles {
         let settings = numbers.settings();
         let parts = &numbers.parts;
-        let axes = settings.iter().take(1).flat_map(|labels| labels.iter().enumerate()).map(|(at, (axis, _))| {
-            (axis.clone(), distinct(settings.iter().filter_map(|labels| Some(labels.get(at)?.1.as_str()))))
+        let axes = settings.iter().take(1).flat_map(|labels| labels.iter().enumerate()).map(|(index, (axis, _))| {
+            (axis.clone(), distinct(settings.iter().filter_map(|labels| Some(labels.get(index)?.1.as_str()))))
         });
-        let of_runs = [
+        let run_dimensions = [
             (Dimension::Region, parts.regions.clone()),
             (Dimension::Client, parts.groups.clone()),
             (Dimension::Window, parts.compared_windows()),
             (Dimension::Node, parts.nodes.clone()),
         ];
-        let of_runs = of_runs.map(|(dimension, values)| (dimension.key(), values));
+        let run_dimensions = run_dimensions.map(|(dimension, values)| (dimension.key(), values));
         // Dimensions that share a label share one numbering, or two values of one of them could get the same style.
         let mut pools = Vec::<Vec<String>>::new();
         let mut first_labels = Vec::new();
-        for (name, values) in axes.chain(derived).chain(of_runs) {
+        for (name, values) in axes.chain(derived).chain(run_dimensions) {
             let mut labels: Vec<_> = values.iter().map(|value| label(&name, value)).collect();
             first_labels.extend(labels.first().map(|first| (name, first.clone())));
             let known = std::collections::BTreeSet::from_iter(labels.clone());
@@ -69,25 +69,25 @@ impl Styles {
         Styles { dimensions, by_label, metrics: distinct(metrics.iter().map(String::as_str)) }
     }
 
-    /// The style of the line that has these values, each with its dimension.
+    /// Returns the style of the line with these pairs of dimension and value.
     pub fn of(&self, values: &[(&str, &str)]) -> usize {
         self.of_metric(0, values)
     }
 
-    /// As [`Styles::of`], for the metric with this number among several in one panel.
+    /// Like [`Styles::style_for`], for the metric with index `metric` among several in one panel.
     pub fn of_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
-        self.dimensions.iter().fold(metric, |number, (name, size)| {
+        self.dimensions.iter().fold(metric, |style, (name, size)| {
             let entry = values.iter().find(|(dimension, _)| dimension == name);
             let position = entry.and_then(|(_, value)| self.by_label.get(&label(name, value)));
-            position.map_or(number, |position| number.wrapping_mul(*size).wrapping_add(*position))
+            position.map_or(style, |position| style.wrapping_mul(*size).wrapping_add(*position))
         })
     }
 
-    /// Numbers the metrics that share a panel, by their labels.
+    /// Returns a style index for each metric that shares a panel, based on its label.
     pub fn numbers_of(&self, labels: &[String]) -> Vec<usize> {
         let operations = OPERATIONS.map(plural);
         let known = if labels.iter().all(|label| operations.contains(label)) { &operations[..] } else { &self.metrics };
-        let all = distinct(known.iter().chain(labels).map(String::as_str));
-        labels.iter().filter_map(|label| all.iter().position(|known| known == label)).collect()
+        let all_labels = distinct(known.iter().chain(labels).map(String::as_str));
+        labels.iter().filter_map(|label| all_labels.iter().position(|known| known == label)).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The data of a figure as one tidy table: a row for each plotted point, with the values of its setting.
+//! Exports a figure's data as a tidy table: one row per plotted point, with its setting's axis values.
 
 use super::settings::{guarantee, overlaps};
 use crate::campaign::harms::HarmKind;
@@ -11,7 +11,7 @@ const BEFORE_AXES: [&str; 3] = ["panel", "series", "setting"];
 const AFTER_AXES: [&str; 10] =
     ["x", "x_low", "x_high", "y", "y_low", "y_high", "overlap", "guaranteed", "x_label", "y_label"];
 
-/// The header and the rows. `settings` is empty unless the figure shows a sweep.
+/// Returns the header and the rows. `settings` is empty unless the figure shows a sweep.
 pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> {
     let axes: Vec<&str> = settings.iter().take(1).flat_map(|setting| setting.values.names()).collect();
     let mut header = BEFORE_AXES.map(String::from).to_vec();
@@ -33,7 +33,8 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
         let guaranteed =
             setting.and_then(|setting| guarantee(setting, HarmKind::StaleReads)).map(|verdict| verdict.is_ok());
         row.extend(
-            [setting.map(overlaps), guaranteed].map(|is| is.map_or(String::new(), |is| u8::from(is).to_string())),
+            [setting.map(overlaps), guaranteed]
+                .map(|flag| flag.map_or(String::new(), |flag| u8::from(flag).to_string())),
         );
         row.extend([datum.x.label, datum.y.label]);
         row
@@ -42,8 +43,9 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
 }
 
 fn cells(coordinate: &Coordinate) -> [String; 3] {
-    // Rounding removes the floating-point error of shares that were subtracted from 1.
-    let number = |value: Option<f64>| value.map_or(String::new(), |value| round_significant(value, 10).to_string());
+    // Rounding removes the floating-point error of rates that were subtracted from 1.
+    let format_value =
+        |value: Option<f64>| value.map_or(String::new(), |value| round_significant(value, 10).to_string());
     let (low, high) = coordinate.interval.unzip();
-    [coordinate.name.clone().unwrap_or_else(|| number(coordinate.value)), number(low), number(high)]
+    [coordinate.name.clone().unwrap_or_else(|| format_value(coordinate.value)), format_value(low), format_value(high)]
 }

@@ -1,4 +1,4 @@
-//! The latency breakdown as stacked bars: one for each setting, or for each band of a single setting.
+//! Plots the latency breakdown as stacked bars: one per setting, or one per band of a single setting.
 
 use super::common::{NAMES_MAX, capital, file_name, plural, run_subtitle};
 use super::request::Request;
@@ -60,14 +60,14 @@ pub(crate) fn figure(
 }
 
 fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown]) {
-    let Some(most_bands) = breakdowns.iter().map(|breakdown| &breakdown.bands).max_by_key(|bands| bands.len()) else {
+    let Some(all_bands) = breakdowns.iter().map(|breakdown| &breakdown.bands).max_by_key(|bands| bands.len()) else {
         return;
     };
-    figure.rows = most_bands.iter().map(|band| StackRow { label: band_name(band), setting: None }).collect();
+    figure.rows = all_bands.iter().map(|band| StackRow { label: band_name(band), setting: None }).collect();
     let components = add_layers(figure, breakdowns.iter().flat_map(|breakdown| &breakdown.bands));
 
     for breakdown in breakdowns {
-        let mut bars: Vec<_> = (0..most_bands.len()).map(|index| bar(breakdown, index, &components)).collect();
+        let mut bars: Vec<_> = (0..all_bands.len()).map(|index| bar(breakdown, index, &components)).collect();
         for slower in bars.iter_mut().skip(1) {
             slower.warning.clear();
         }
@@ -76,17 +76,17 @@ fn add_band_bars(figure: &mut StackedBarChart, breakdowns: &[&LatencyBreakdown])
 }
 
 fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, operations: &[Vec<&LatencyBreakdown>]) {
-    let drawn = &settings.list[..settings.list.len().min(NAMES_MAX)];
-    if drawn.len() < settings.list.len() {
+    let visible = &settings.list[..settings.list.len().min(NAMES_MAX)];
+    if visible.len() < settings.list.len() {
         figure.notes.push(format!("Only the first {NAMES_MAX} settings are drawn; --where selects others."));
     }
-    for setting in drawn {
+    for setting in visible {
         figure.rows.push(StackRow { label: settings.label(setting), setting: Some(setting.number as u64) });
     }
     let bands: Vec<_> = operations.iter().flat_map(|breakdowns| compared_bands(breakdowns)).collect();
     let components = add_layers(figure, bands.iter().copied());
-    if let Some(fewest) = bands.iter().map(|band| band.operations).min() {
-        figure.notes.push(format!("Requests in each bar: {} or more.", with_commas(fewest)));
+    if let Some(min_operations) = bands.iter().map(|band| band.operations).min() {
+        figure.notes.push(format!("Requests in each bar: {} or more.", with_commas(min_operations)));
     }
 
     for breakdowns in operations {
@@ -95,7 +95,7 @@ fn add_setting_bars(figure: &mut StackedBarChart, settings: &Settings<'_>, opera
         if let Some(band) = compared_bands(breakdowns).first() {
             panel.title += &format!(", {}", band_name(band));
         }
-        for setting in drawn {
+        for setting in visible {
             panel.bars.push(match breakdowns.iter().find(|breakdown| breakdown.setting == setting.number) {
                 Some(breakdown) => bar(breakdown, band_index, &components),
                 None => StackedBar { label: "no data".into(), ..StackedBar::default() },
@@ -134,7 +134,7 @@ fn bar(breakdown: &LatencyBreakdown, band_index: usize, components: &[LatencyCom
     bar
 }
 
-/// A component looks the same in every figure. There are more components than colours, so the rarer ones are hatched.
+/// Returns a component's style, the same in every figure. Components outnumber colours, so the rarer ones are hatched.
 fn style(component: LatencyComponent) -> Style {
     let [blue, red, green, pink, orange, sky, black] = [0, 1, 2, 3, 4, 5, 6];
     let (color, is_hatched) = match component {

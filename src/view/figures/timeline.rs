@@ -1,4 +1,4 @@
-//! A run over time, with its faults shaded.
+//! Plots a run over time, with its faults shaded.
 
 use super::common::{axis, finite, run_subtitle, series};
 use super::metric::scale_of;
@@ -10,10 +10,10 @@ use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
 use std::collections::BTreeSet;
 
-/// A panel: its axis, and the columns with the names of their lines.
+/// A panel's axis, and its columns with their line names.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
 
-/// All panels share a legend, so each name has a colour of its own, and lines without a name have another.
+/// All panels share a legend, so each name has its own colour, and unnamed lines have another.
 const LEGEND: [&str; 3] = ["get", "put", "all operations"];
 
 /// The columns that hold the state at the end of a bucket.
@@ -28,7 +28,7 @@ fn strips(run: &RunFiles) -> Vec<Strip> {
     } else {
         ("P99, failures included (ms)", &P99_OF_ALL)
     };
-    let percent = |label: &str, least, most| Axis { least, most, ..axis(label, Scale::Linear, Form::Percent) };
+    let percent = |label: &str, min, max| Axis { least: min, most: max, ..axis(label, Scale::Linear, Form::Percent) };
     let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Plain) };
     vec![
         (count("Operations per second"), &[("ops.rate_per_s", "all operations")]),
@@ -40,23 +40,23 @@ fn strips(run: &RunFiles) -> Vec<Strip> {
     ]
 }
 
-/// Latency, success, staleness, hints and divergence by bucket of time.
+/// Plots latency, success rate, staleness, hints and divergence per time bucket.
 pub fn timeline(run: &RunFiles) -> Option<Figure> {
     let mut end = Some(run.values.virtual_ms).filter(|end| end.is_finite()).map(|ms| ms / 1e3);
     let mut rows: Vec<Row> = run.timeline.rows().collect();
     let mut panels = Vec::new();
     let mut notes = Vec::new();
-    if let (Some(shown), Some(whole)) = (bucket_count_without_idle_tail(&rows), end) {
-        end = finite(&rows[shown], "at_ms").map(|ms| ms / 1e3);
-        rows.truncate(shown);
-        notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(whole))));
+    if let (Some(visible_count), Some(run_end)) = (bucket_count_without_idle_tail(&rows), end) {
+        end = finite(&rows[visible_count], "at_ms").map(|ms| ms / 1e3);
+        rows.truncate(visible_count);
+        notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(run_end))));
     }
     if let Some(from) = drain_bucket_start(&rows, end) {
         end = Some(from);
         rows.pop();
     }
     for (y, columns) in strips(run) {
-        let mut drawn = Vec::new();
+        let mut all_series = Vec::new();
         for (column, name) in columns {
             let color = LEGEND.iter().position(|known| known == name).unwrap_or(LEGEND.len());
             let mut points: Vec<Point> = rows
@@ -75,21 +75,21 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
             {
                 points.push(Point { x: end, ..last });
             }
-            drawn.push(if STATES.contains(column) {
+            all_series.push(if STATES.contains(column) {
                 series(*name, color, SeriesStyle::Line, at_the_ends(&points))
             } else {
                 series(*name, color, SeriesStyle::Step, points)
             });
         }
         let is_count = y.least == Some(0.0);
-        let all_zero = !drawn.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
-        if drawn.is_empty() {
+        let all_zero = !all_series.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
+        if all_series.is_empty() {
             notes.push(format!("{}: no data.", y.label));
         } else if is_count && all_zero {
             let when = if STATES.contains(&columns[0].0) { "at the end of" } else { "in" };
             notes.push(format!("{}: 0 {when} each bucket.", y.label));
         } else {
-            panels.push(Panel { title: String::new(), y, series: drawn });
+            panels.push(Panel { title: String::new(), y, series: all_series });
         }
     }
     if panels.is_empty() {
@@ -116,7 +116,7 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     })
 }
 
-/// Moves each state to the end of its bucket, where it was taken. A run begins without hints and differences.
+/// Moves each state to the end of its bucket, where it was sampled. A run starts without hints or divergent keys.
 fn at_the_ends(points: &[Point]) -> Vec<Point> {
     [Point::default()]
         .into_iter()
@@ -124,17 +124,21 @@ fn at_the_ends(points: &[Point]) -> Vec<Point> {
         .collect()
 }
 
-/// The start of the last bucket in seconds, if that bucket only drains operations in flight: it is shorter than the one
-/// before, and no operation began in it. Its rate of 0 would look like a collapse.
+/// Returns the start of the last bucket in seconds, if it only drains in-flight operations: it is shorter than the
+/// previous one, and no operation began in it. Its rate of 0 would look like a collapse.
 fn drain_bucket_start(rows: &[Row<'_>], end: Option<f64>) -> Option<f64> {
-    let [.., before, last] = rows else { return None };
-    let [before_at, at] = [finite(before, "at_ms")? / 1e3, finite(last, "at_ms")? / 1e3];
+    let [.., previous, last] = rows else { return None };
+    let [previous_start, last_start] = [finite(previous, "at_ms")? / 1e3, finite(last, "at_ms")? / 1e3];
     let is_idle = |row: &Row<'_>| row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0);
-    if end? - at < at - before_at && is_idle(last) && !is_idle(before) { Some(at) } else { None }
+    if end? - last_start < last_start - previous_start && is_idle(last) && !is_idle(previous) {
+        Some(last_start)
+    } else {
+        None
+    }
 }
 
-/// The number of buckets to draw if the run ends with many idle buckets, in which no operation runs and nothing
-/// changes. A few idle buckets are kept to show the final state.
+/// Returns how many buckets to draw if the run ends with many idle ones, in which no operation runs and nothing
+/// changes. A few are kept to show the final state.
 fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
     let last = rows.last()?;
     let last_busy = rows.iter().rposition(|row| {
@@ -142,9 +146,9 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
         let changes_later = STATES.iter().chain(&["faults"]).any(|column| row.text(column) != last.text(column));
         has_load || changes_later
     });
-    let busy = last_busy? + 1;
-    let shown = busy + 1 + busy / 30;
-    (shown * 10 < rows.len() * 9).then_some(shown)
+    let busy_count = last_busy? + 1;
+    let visible_count = busy_count + 1 + busy_count / 30;
+    (visible_count * 10 < rows.len() * 9).then_some(visible_count)
 }
 
 fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {

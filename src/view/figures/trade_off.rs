@@ -1,4 +1,4 @@
-//! The curves of the trade-off: how many stale reads a higher R or W avoids, and what that costs in latency.
+//! Plots the trade-off curves: how many stale reads a higher R or W avoids, and what that costs in latency.
 
 use super::availability::{fault_words, worst_failures};
 use super::common::axis;
@@ -16,44 +16,45 @@ use crate::plot::legend::LegendSymbol;
 use crate::view::cell::{ZERO_LABELS, shelf};
 use crate::view::numbers::failed_range;
 
-/// A value of R or W is flagged if more than this share of operations fails during a fault in each of its settings.
+/// An R or W value is flagged if the failure rate during a fault exceeds this in all its settings.
 const MANY_FAILURES: f64 = 0.05;
-/// Shares that differ by no more than this factor get one label.
+/// Rates within this factor of each other share one label.
 const SIMILAR_SHARES: f64 = 1.1;
-/// Stale reads that span more than this factor have a logarithmic axis.
+/// Stale read rates that span more than this factor get a logarithmic axis.
 const LINEAR_SPAN: f64 = 20.0;
-/// The largest number of groups that get panels in the figure of reads or of writes.
+/// The maximum number of groups in the read-only or write-only figure.
 const GROUPS_MAX: usize = 6;
 
-/// The curves of reads and writes: a figure for each value of the other axes.
+/// Builds the read and write curves, with one figure per combination of the other axes.
 pub fn curves(settings: &Settings) -> Vec<Facets> {
     let mut groups = levels::groups(settings);
-    let fresh: Vec<String> = groups.extract_if(.., |group| !has_stale_reads(group)).map(|group| group.label).collect();
+    let fresh_groups: Vec<String> =
+        groups.extract_if(.., |group| !has_stale_reads(group)).map(|group| group.label).collect();
     if groups.is_empty() {
         return Vec::new();
     }
     let latencies = Latencies::from_settings(settings);
-    let fresh = if !fresh.is_empty() {
-        Some(format!("No read was stale with {}.", super::common::listed(&fresh)))
+    let fresh_groups = if !fresh_groups.is_empty() {
+        Some(format!("No read was stale with {}.", super::common::listed(&fresh_groups)))
     } else {
         None
     };
-    let figure_of = |(group, name, note): (&Group, String, Option<String>)| {
+    let build_figure = |(group, name, note): (&Group, String, Option<String>)| {
         let mut sides = vec![Parameter::R, Parameter::W];
         sides.retain(|side| side.values(&group.settings).len() > 1);
         let mut figure = figure(settings, &latencies, std::slice::from_ref(group), &sides, name)?;
-        figure.notes.extend(note.into_iter().chain(fresh.clone()));
+        figure.notes.extend(note.into_iter().chain(fresh_groups.clone()));
         Some(figure)
     };
-    levels::files("trade-off", &groups).into_iter().filter_map(figure_of).collect()
+    levels::files("trade-off", &groups).into_iter().filter_map(build_figure).collect()
 }
 
-/// The curves of reads (R) or of writes (W) alone, in one figure for all values of the other axes.
+/// Builds only the read (R) or write (W) curves, in one figure for all combinations of the other axes.
 pub fn half(settings: &Settings, side: Parameter, name: &str) -> Option<Facets> {
     let groups = levels::groups(settings);
-    let drawn = &groups[..groups.len().min(GROUPS_MAX)];
-    drawn.iter().find(|group| has_stale_reads(group))?;
-    let mut figure = figure(settings, &Latencies::from_settings(settings), drawn, &[side], name.into())?;
+    let visible = &groups[..groups.len().min(GROUPS_MAX)];
+    visible.iter().find(|group| has_stale_reads(group))?;
+    let mut figure = figure(settings, &Latencies::from_settings(settings), visible, &[side], name.into())?;
     figure.notes.extend(levels::groups_not_drawn(&groups, GROUPS_MAX));
     Some(figure)
 }
@@ -62,7 +63,7 @@ fn has_stale_reads(group: &Group) -> bool {
     group.settings.iter().filter_map(|setting| setting.harm(StaleReads)).any(|harm| harm.total > 0)
 }
 
-/// The curves before, during and after a fault, as rows on shared axes.
+/// Builds the curves for before, during and after a fault, as rows on shared axes.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
     phases::files(settings, name).into_iter().filter_map(|file| stages_figure(settings, file)).collect()
 }
@@ -71,15 +72,15 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
     let mut sides = vec![Parameter::R, Parameter::W];
     sides.retain(|side| side.values(&file.settings).len() > 1);
     let mut rows = Vec::new();
-    for stage in &file.rows {
-        let by_n = Parameter::N.split(&stage.settings);
+    for phase in &file.rows {
+        let by_n = Parameter::N.split(&phase.settings);
         let builder =
-            PanelBuilder { styles: &settings.styles, measures: stage, all: &file.settings, flags_failures: false };
+            PanelBuilder { styles: &settings.styles, measures: phase, all: &file.settings, flags_failures: false };
         let panels: Vec<_> = by_n
             .iter()
             .flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label()))
             .collect();
-        rows.push(PanelRow { title: stage.title.clone(), panels });
+        rows.push(PanelRow { title: phase.title.clone(), panels });
     }
 
     let x_labels =
@@ -93,11 +94,11 @@ fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
     })
 }
 
-/// The failed shares of a guide's settings. A tick has little room, so similar ones are given by their median.
-fn foot(shares: &[f64]) -> Option<String> {
-    let are_similar = shares.iter().all(|share| shares.iter().all(|other| *share <= SIMILAR_SHARES * other));
-    let typical = if are_similar && !shares.is_empty() { Some([median(shares)]) } else { None };
-    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied()).map(|range| range + " fail")
+/// Formats the failure rates of a guide's settings. A tick has little room, so similar rates are shown as their median.
+fn foot(rates: &[f64]) -> Option<String> {
+    let are_similar = rates.iter().all(|rate| rates.iter().all(|other| *rate <= SIMILAR_SHARES * other));
+    let typical = if are_similar && !rates.is_empty() { Some([median(rates)]) } else { None };
+    failed_range(typical.as_ref().map_or(rates, |median| median).iter().copied()).map(|range| range + " fail")
 }
 
 pub(super) fn operation(side: Parameter) -> &'static str {
@@ -111,8 +112,9 @@ fn figure(
     sides: &[Parameter],
     name: String,
 ) -> Option<Facets> {
-    let all: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let builder = PanelBuilder { styles: &settings.styles, measures: latencies, all: &all, flags_failures: true };
+    let all_settings: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
+    let builder =
+        PanelBuilder { styles: &settings.styles, measures: latencies, all: &all_settings, flags_failures: true };
     let mut rows = Vec::new();
     for group in groups {
         for (_, members) in Parameter::N.split(&group.settings) {
@@ -123,47 +125,47 @@ fn figure(
     }
     let x = |side: &Parameter| {
         let label = format!("{} latency, {} (ms)", operation(*side), latencies.name());
-        Settings::in_window_of(&all, &label, settings.latency_window())
+        Settings::in_window_of(&all_settings, &label, settings.latency_window())
     };
-    let y = Settings::in_window_of(&all, "Stale reads", settings.harm_window());
-    let mut figure = frame(settings, &all, rows, sides.iter().map(x).collect(), y)?;
+    let y = Settings::in_window_of(&all_settings, "Stale reads", settings.harm_window());
+    let mut figure = frame(settings, &all_settings, rows, sides.iter().map(x).collect(), y)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
         figure.legend.push(LegendSymbol::None.with_label(format!(
             "† over {}% fail {}",
             MANY_FAILURES * 100.0,
-            fault_words(&all)
+            fault_words(&all_settings)
         )));
     }
     let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
-    let with =
+    let title_suffix =
         if groups.len() > 1 || groups[0].label.is_empty() { String::new() } else { format!(", {}", groups[0].label) };
     Some(Facets {
         name,
-        title: format!("Stale reads against latency as {} rises{with}", letters.join(" or ")),
-        notes: [latencies.notes(settings, &all, sides), figure.notes.clone()].concat(),
+        title: format!("Stale reads against latency as {} rises{title_suffix}", letters.join(" or ")),
+        notes: [latencies.notes(settings, &all_settings, sides), figure.notes.clone()].concat(),
         ..figure
     })
 }
 
-/// A figure without name and title around some panels; `None` if no read was stale.
+/// Assembles panels into a figure without a name or title. Returns `None` if no read was stale.
 fn frame(
     settings: &Settings,
-    all: &[&Setting],
+    all_settings: &[&Setting],
     mut rows: Vec<PanelRow>,
     x_labels: Vec<String>,
     y_label: String,
 ) -> Option<Facets> {
     rows.retain(|row| !row.panels.is_empty());
     let panels = rows.iter().flat_map(|row| &row.panels);
-    let shares = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
-    let shares = Vec::from_iter(shares);
-    let span = shares.iter().copied().reduce(f64::max)? / shares.iter().copied().reduce(f64::min)?;
-    let [apart, overlap] =
-        if has_named_levels(all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
+    let rates = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|rate| *rate > 0.0);
+    let rates = Vec::from_iter(rates);
+    let span = rates.iter().copied().reduce(f64::max)? / rates.iter().copied().reduce(f64::min)?;
+    let [disjoint, overlap] =
+        if has_named_levels(all_settings) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
 
     let mut x_axes = Vec::new();
-    for (number, mut label) in x_labels.into_iter().enumerate() {
-        let dots = panels.clone().filter(|panel| panel.x_axis_index == number).flat_map(Facet::dots);
+    for (index, mut label) in x_labels.into_iter().enumerate() {
+        let dots = panels.clone().filter(|panel| panel.x_axis_index == index).flat_map(Facet::dots);
         let latencies: Vec<_> = dots.map(|dot| dot.point.x).collect();
         if latencies.contains(&f64::INFINITY) {
             label += ", or share that fails";
@@ -176,18 +178,19 @@ fn frame(
     if panels.flat_map(Facet::dots).any(|dot| dot.point.x.is_infinite()) {
         notes.push("In the grey strip, failures reach the tail of the latency. Dotted lines lead off a scale.".into());
     }
-    notes.extend(zero_notes(all, &[StaleReads]));
-    let bars = if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
+    notes.extend(zero_notes(all_settings, &[StaleReads]));
+    let interval_note =
+        if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
     Some(Facets {
         name: String::new(),
         title: String::new(),
-        subtitle: settings.about(bars),
+        subtitle: settings.about(interval_note),
         x: x_axes,
         y: axis(y_label, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
         zero_bands: ZERO_LABELS.map(String::from).into(),
         label_placement: LabelPlacement::Start,
-        legend: vec![LegendSymbol::Hollow.with_label(apart), LegendSymbol::Filled.with_label(overlap)],
+        legend: vec![LegendSymbol::Hollow.with_label(disjoint), LegendSymbol::Filled.with_label(overlap)],
         notes,
     })
 }
@@ -204,22 +207,22 @@ struct PanelBuilder<'a> {
 
 impl PanelBuilder<'_> {
     fn panels<'a>(&self, settings: &[&'a Setting<'a>], sides: &[Parameter], title: &str) -> Vec<Facet> {
-        let panel = |(x, &raised): (usize, &Parameter)| Facet {
-            title: format!("{title}: raising {}", raised.letter()),
+        let panel = |(x, &varied): (usize, &Parameter)| Facet {
+            title: format!("{title}: raising {}", varied.letter()),
             x_axis_index: x,
-            ..self.panel(settings, raised)
+            ..self.panel(settings, varied)
         };
         sides.iter().enumerate().map(panel).filter(|panel| !panel.guides.is_empty()).collect()
     }
 
-    fn panel<'a>(&self, settings: &[&'a Setting<'a>], raised: Parameter) -> Facet {
-        let fixed = if raised == Parameter::R { Parameter::W } else { Parameter::R };
-        let steps = self.steps(settings, raised);
+    fn panel<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Facet {
+        let fixed = if varied == Parameter::R { Parameter::W } else { Parameter::R };
+        let steps = self.steps(settings, varied);
         let mut lines = Vec::new();
         for value in &fixed.values(self.all) {
             let dots = steps.iter().enumerate().filter_map(|(guide, (_, members))| {
                 let setting = members.iter().find(|setting| fixed.value_in(setting) == value)?;
-                Some(Dot { guide: Some(guide), ..self.dot(setting, raised)? })
+                Some(Dot { guide: Some(guide), ..self.dot(setting, varied)? })
             });
             let dots: Vec<Dot> = dots.collect();
             if !dots.is_empty() {
@@ -233,18 +236,18 @@ impl PanelBuilder<'_> {
         }
         let mut guides: Vec<Guide> = steps.into_iter().map(|(guide, _)| guide).collect();
         if let Some(leftmost) = guides.iter_mut().min_by(|left, other| left.x.total_cmp(&other.x)) {
-            leftmost.label = raised.label(&leftmost.label);
+            leftmost.label = varied.label(&leftmost.label);
         }
         Facet { guides, lines, ..Facet::default() }
     }
 
-    /// A vertical guide line for each value of R or W, at the median latency of its settings. Those whose failures reach the
-    /// percentile have one beyond the axis. Named levels are ordered by their latency.
-    fn steps<'a>(&self, settings: &[&'a Setting<'a>], raised: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
-        let tail = |setting: &&Setting| self.measures.tail(setting, raised);
-        let mut steps = Vec::new();
-        let mut beyond = Vec::new();
-        for (value, members) in raised.split(settings) {
+    /// Returns a vertical guide for each R or W value, at its settings' median latency. Settings whose failures reach
+    /// the percentile get a guide beyond the axis. Named levels are ordered by latency.
+    fn steps<'a>(&self, settings: &[&'a Setting<'a>], varied: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
+        let tail = |setting: &&Setting| self.measures.tail(setting, varied);
+        let mut guides = Vec::new();
+        let mut off_axis = Vec::new();
+        for (value, members) in varied.split(settings) {
             let (failing, members): (Vec<_>, Vec<_>) =
                 members.into_iter().partition(|setting| tail(setting).is_some_and(|cell| cell.failures().is_some()));
             let times: Vec<_> = members.iter().filter_map(|setting| tail(setting)?.value.ok()).collect();
@@ -254,26 +257,26 @@ impl PanelBuilder<'_> {
                 value.clone()
             };
             if !times.is_empty() {
-                steps.push((Guide { x: median(&times), label, tick_label: String::new() }, members));
+                guides.push((Guide { x: median(&times), label, tick_label: String::new() }, members));
             }
             let foot = foot(&failing.iter().filter_map(|setting| tail(setting)?.failures()).collect::<Vec<_>>());
             if let Some(foot) = foot {
-                beyond.push((Guide { x: f64::INFINITY, label: value, tick_label: foot }, failing));
+                off_axis.push((Guide { x: f64::INFINITY, label: value, tick_label: foot }, failing));
             }
         }
         if has_named_levels(settings) {
-            sort::by(&mut steps, |(left, _), (other, _)| left.x.total_cmp(&other.x));
+            sort::by(&mut guides, |(left, _), (other, _)| left.x.total_cmp(&other.x));
         }
-        steps.extend(beyond);
-        steps
+        guides.extend(off_axis);
+        guides
     }
 
-    fn dot(&self, setting: &Setting, raised: Parameter) -> Option<Dot> {
-        let tail = self.measures.tail(setting, raised)?;
+    fn dot(&self, setting: &Setting, varied: Parameter) -> Option<Dot> {
+        let tail = self.measures.tail(setting, varied)?;
         let stale = self.measures.harm(setting, StaleReads)?;
         let (x, x_interval) = tail.estimate().or(tail.failures().map(|_| (f64::INFINITY, None)))?;
         let (y, y_interval) = stale.estimate()?;
-        let label = Some(raised.label(raised.value_in(setting)));
+        let label = Some(varied.label(varied.value_in(setting)));
         Some(Dot {
             point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
             is_hollow: !setting.overlaps(),

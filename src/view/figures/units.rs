@@ -1,4 +1,4 @@
-//! An axis of a sweep as numbers, in a unit that suits their size.
+//! Converts the labels of a sweep axis to numbers, in a unit that suits their magnitude.
 
 use super::settings::{Setting, Settings};
 use crate::plot::figure::Axis;
@@ -21,12 +21,12 @@ impl NumericAxis {
     pub fn of_labels(name: &str, labels: &[String]) -> Option<NumericAxis> {
         let unit = AxisUnit::of(labels)?;
         let units = multiples(unit);
-        let most = labels.iter().filter_map(|label| unit.number(label)).fold(0.0, f64::max);
-        let shown = units.iter().rev().find(|(_, size)| most >= 3.0 * size).unwrap_or(&units[0]);
-        Some(NumericAxis { name: name.into(), unit, shown: *shown })
+        let max = labels.iter().filter_map(|label| unit.number(label)).fold(0.0, f64::max);
+        let display_unit = units.iter().rev().find(|(_, size)| max >= 3.0 * size).unwrap_or(&units[0]);
+        Some(NumericAxis { name: name.into(), unit, shown: *display_unit })
     }
 
-    /// The coordinate of a setting on this axis.
+    /// Returns a setting's coordinate on this axis.
     pub fn position(&self, setting: &Setting) -> Option<f64> {
         self.position_of_label(setting.value(&self.name))
     }
@@ -35,7 +35,7 @@ impl NumericAxis {
         Some(self.unit.number(label)? / self.shown.1)
     }
 
-    /// The name of the axis with its unit.
+    /// Returns the axis name with its unit.
     pub fn label(&self) -> String {
         match self.shown.0 {
             "" => written_name(&self.name).into(),
@@ -44,7 +44,7 @@ impl NumericAxis {
     }
 }
 
-/// The units in which an axis may be drawn, each with its size in multiples of `unit`.
+/// Returns the units in which an axis may be drawn, each with its size in multiples of `unit`.
 fn multiples(unit: AxisUnit) -> &'static [(&'static str, f64)] {
     match unit {
         AxisUnit::None => &[("", 1.0)],
@@ -55,12 +55,12 @@ fn multiples(unit: AxisUnit) -> &'static [(&'static str, f64)] {
     }
 }
 
-/// The size of a drawn axis's unit in multiples of `unit`; `None` if the axis measures something else. The unit is read
-/// from the brackets in the axis's label.
+/// Returns the size of a plot axis's unit in multiples of `unit`, or `None` if the axis measures something else. The
+/// unit is parsed from the parentheses in the axis label.
 pub fn unit_size_on_axis(axis: &Axis, unit: AxisUnit) -> Option<f64> {
-    let stated = |unit| multiples(unit).iter().find(|(name, _)| axis.label.contains(&format!("({name})")));
-    let all = [AxisUnit::Ms, AxisUnit::PerSecond, AxisUnit::Bytes, AxisUnit::BytesPerSecond];
-    let (stated_unit, size) =
-        all.into_iter().find_map(|unit| Some((unit, stated(unit)?.1))).unwrap_or((AxisUnit::None, 1.0));
-    (stated_unit == unit).then_some(size)
+    let find_in_label = |unit| multiples(unit).iter().find(|(name, _)| axis.label.contains(&format!("({name})")));
+    let units = [AxisUnit::Ms, AxisUnit::PerSecond, AxisUnit::Bytes, AxisUnit::BytesPerSecond];
+    let (label_unit, size) =
+        units.into_iter().find_map(|unit| Some((unit, find_in_label(unit)?.1))).unwrap_or((AxisUnit::None, 1.0));
+    (label_unit == unit).then_some(size)
 }

@@ -1,5 +1,4 @@
-//! How soon a write is seen (t-visibility, Bailis et al. 2012): stale or fresh reads against the time since its
-//! acknowledgement.
+//! Plots t-visibility (Bailis et al. 2012): stale or fresh reads against the time since a write was acknowledged.
 
 use std::collections::BTreeMap;
 
@@ -21,11 +20,11 @@ const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";
 /// A line ends where fewer than this number of reads are stale.
 const STALE_READS_MIN: f64 = 10.0;
-/// The smallest number of points that make a curve.
+/// The minimum number of points in a curve.
 const POINTS_MIN: usize = 5;
 /// The time axis ends where the slowest line has fallen by this factor.
 const FALL: f64 = 100.0;
-/// A line that ends above this share of the highest point is extended, or it would seem to stay at that level.
+/// A line that ends above this fraction of the highest point is extended, or it would seem to stay at that level.
 const STILL_HIGH: f64 = 0.1;
 const MOST_ROWS: usize = 8;
 /// How to get curves from a scenario that has none.
@@ -46,18 +45,18 @@ fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     rows.filter_map(point).collect()
 }
 
-/// The intervals of results format 1 take correlated reads as independent, so they are too narrow to be shown.
+/// Intervals in result format 1 treat correlated reads as independent, so they are too narrow to show.
 fn has_band(row: &Row<'_>) -> bool {
     !row.text("independent").is_empty()
 }
 
 /// Describes the confidence band for the caption.
-fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>, drawn_as: &str) -> String {
+fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>, symbol_name: &str) -> String {
     let Some(row) = rows.find(has_band) else { return String::new() };
     let level = percent(row.number("level").unwrap_or_default());
     match row.text("independent") {
-        "pairs" => format!("{drawn_as}: exact {level} confidence interval."),
-        of => format!("{drawn_as}: {level} confidence interval, from the variation between {of}."),
+        "pairs" => format!("{symbol_name}: exact {level} confidence interval."),
+        unit => format!("{symbol_name}: {level} confidence interval, from the variation between {unit}."),
     }
 }
 
@@ -66,7 +65,7 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
     Some(chart(run_subtitle(run, &band(run.staleness.rows(), "Band")), vec![series("", 0, SeriesStyle::Line, points)]))
 }
 
-/// The fresh reads of a sweep in the form of [`of_run`], with a line for each setting that has stale ones.
+/// Plots a sweep's fresh reads like [`run_figure`], with one line per setting that has stale reads.
 pub fn as_chart(settings: &Settings) -> Option<Figure> {
     let mut lines = Vec::new();
     for setting in &settings.list {
@@ -81,13 +80,13 @@ pub fn as_chart(settings: &Settings) -> Option<Figure> {
     Some(chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows(), "Band")), lines))
 }
 
-fn chart(about: String, lines: Vec<Series>) -> Figure {
+fn chart(subtitle: String, lines: Vec<Series>) -> Figure {
     let y = Axis { most: Some(1.0), ..axis("Reads that see the write", Scale::Linear, Form::Percent) };
-    let panel = |few: &[Series]| Panel { title: String::new(), y: y.clone(), series: few.to_vec() };
+    let panel = |chunk: &[Series]| Panel { title: String::new(), y: y.clone(), series: chunk.to_vec() };
     Figure {
         name: NAME.into(),
         title: TITLE.into(),
-        about,
+        about: subtitle,
         x: axis("Time from the acknowledgement to the read (ms)", Scale::Log, Form::Plain),
         panels: lines.chunks(LINES_MAX).map(panel).collect(),
         shades: Vec::new(),
@@ -95,16 +94,16 @@ fn chart(about: String, lines: Vec<Series>) -> Figure {
     }
 }
 
-/// The share of stale reads over time, keyed by the number of the setting.
+/// Stale read rates over time, keyed by setting number.
 type Curves = BTreeMap<usize, Vec<Dot>>;
 
-/// The curves from the first to the last time with at least `least` stale reads.
-fn curves(settings: &Settings, least: f64) -> Curves {
+/// Returns each curve from the first to the last time with at least `min_stale_reads` stale reads.
+fn curves(settings: &Settings, min_stale_reads: f64) -> Curves {
     let mut curves = Curves::new();
     for setting in &settings.list {
         let rows = &setting.staleness;
-        let first = rows.iter().position(|row| stale_reads(row) >= Some(least));
-        let last = rows.iter().rposition(|row| stale_reads(row) >= Some(least));
+        let first = rows.iter().position(|row| stale_reads(row) >= Some(min_stale_reads));
+        let last = rows.iter().rposition(|row| stale_reads(row) >= Some(min_stale_reads));
         if let (Some(first), Some(last)) = (first, last) {
             let stale = points(rows[first..=last].iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0);
             curves.insert(setting.number, stale.map(|fresh| dot(setting, &fresh)).collect());
@@ -118,9 +117,10 @@ fn stale_reads(row: &Row<'_>) -> Option<f64> {
 }
 
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
-    let shelf = if fresh.y >= 1.0 { Some(UNSEEN) } else { None };
-    let y_interval = if shelf.is_none() { fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low)) } else { None };
-    Dot { zero_band: shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
+    let zero_band = if fresh.y >= 1.0 { Some(UNSEEN) } else { None };
+    let y_interval =
+        if zero_band.is_none() { fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low)) } else { None };
+    Dot { zero_band, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
 }
 
 /// Extends the lines that end high until they have dropped, even where few reads are stale.
@@ -136,7 +136,7 @@ fn extend_high_curves(settings: &Settings, curves: &mut Curves) {
     }
 }
 
-/// Plots stale reads on a logarithmic axis, so that very small shares can be told apart.
+/// Plots stale reads on a logarithmic axis, so that very small rates are distinguishable.
 pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     let mut lines_by_setting = curves(settings, STALE_READS_MIN);
     let is_sparse = lines_by_setting.values().all(|dots| dots.len() < POINTS_MIN);
@@ -149,18 +149,18 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     extend_high_curves(settings, &mut lines_by_setting);
     let mut rows =
         rows(settings, &lines_by_setting, if is_sparse { LineKind::ConnectedMarkers } else { LineKind::Band });
-    let more = rows.split_off(rows.len().min(MOST_ROWS));
-    let most = lines(&rows).filter_map(time_of_fall).reduce(f64::max)?;
+    let omitted = rows.split_off(rows.len().min(MOST_ROWS));
+    let x_max = lines(&rows).filter_map(time_of_fall).reduce(f64::max)?;
 
     let mut notes = vec![if is_sparse {
         format!("Only single points: {ADVICE}.")
     } else {
         "A line ends once it has dropped and fewer than ten reads are stale.".into()
     }];
-    let more = lines(&more).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
-    let more: Vec<String> = more.map(|setting| settings.label(setting)).collect();
-    if !more.is_empty() {
-        notes.push(format!("Not drawn: {}. --where chooses them.", listed(&more)));
+    let omitted = lines(&omitted).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
+    let omitted: Vec<String> = omitted.map(|setting| settings.label(setting)).collect();
+    if !omitted.is_empty() {
+        notes.push(format!("Not drawn: {}. --where chooses them.", listed(&omitted)));
     }
     notes.extend(zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
@@ -176,7 +176,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
         name: NAME.into(),
         title: TITLE.into(),
         subtitle: settings.about(&format!("Reads pooled over all seeds. {band}")),
-        x: vec![Axis { least: Some(0.0), most: (most > 0.0 && !is_sparse).then_some(most), ..time }],
+        x: vec![Axis { least: Some(0.0), most: (x_max > 0.0 && !is_sparse).then_some(x_max), ..time }],
         y: Axis {
             most: (highest > 0.1).then_some(1.0),
             ..axis(settings.in_window("Stale reads", "all"), Scale::Log, Form::Percent)
@@ -189,10 +189,11 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     })
 }
 
-/// The time at which a line has fallen by the factor [`FALL`], or ends.
+/// Returns the time at which a line has fallen by [`DECAY_FACTOR`], or else ends.
 fn time_of_fall(Line { dots, .. }: &Line) -> Option<f64> {
-    let fallen = dots[0].point.y / FALL;
-    let Some([above, below]) = dots.windows(2).map(|two| [&two[0].point, &two[1].point]).find(|two| two[1].y <= fallen)
+    let threshold = dots[0].point.y / FALL;
+    let Some([above, below]) =
+        dots.windows(2).map(|pair| [&pair[0].point, &pair[1].point]).find(|pair| pair[1].y <= threshold)
     else {
         return dots.last().map(|dot| dot.point.x);
     };
@@ -200,23 +201,23 @@ fn time_of_fall(Line { dots, .. }: &Line) -> Option<f64> {
         // The margin leaves room for the point's marker.
         return Some(below.x * 1.04);
     }
-    Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
+    Some(above.x + (below.x - above.x) * ln(above.y / threshold) / ln(above.y / below.y))
 }
 
 fn lines(rows: &[facets::PanelRow]) -> impl Iterator<Item = &Line> {
     rows.iter().flat_map(|row| &row.panels).flat_map(|panel| &panel.lines)
 }
 
-/// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
-fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: LineKind) -> Vec<facets::PanelRow> {
+/// Builds one row per N, panel per W and line per R. Without such axes, consecutive settings share a panel.
+fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, kind: LineKind) -> Vec<facets::PanelRow> {
     let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
-    let drawn: Vec<_> = settings.list.iter().filter(has_curve).collect();
+    let visible: Vec<_> = settings.list.iter().filter(has_curve).collect();
     let groups = levels::groups(settings);
     if groups.is_empty() {
-        return drawn.chunks(LINES_MAX).map(|members| plain_row(settings, members, curves, stroke)).collect();
+        return visible.chunks(LINES_MAX).map(|members| plain_row(settings, members, curves, kind)).collect();
     }
 
-    let reads = Parameter::R.values(&drawn);
+    let reads = Parameter::R.values(&visible);
     let mut rows = Vec::new();
     for mut group in groups {
         group.settings.retain(has_curve);
@@ -226,12 +227,7 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: LineKind) -> Ve
                 let lines = reads.iter().filter_map(|r| {
                     let setting = with_w.iter().find(|setting| Parameter::R.value_in(setting) == r)?;
                     let style = settings.styles.of(&[(Parameter::R.letter(), r)]);
-                    Some(Line {
-                        name: Parameter::R.label(r),
-                        style,
-                        kind: stroke,
-                        dots: curves[&setting.number].clone(),
-                    })
+                    Some(Line { name: Parameter::R.label(r), style, kind, dots: curves[&setting.number].clone() })
                 });
                 panels.push(Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() });
             }
@@ -243,26 +239,26 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: LineKind) -> Ve
     rows
 }
 
-/// One panel with a line for each member.
-fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: LineKind) -> facets::PanelRow {
+/// Builds a single panel with one line per member.
+fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, kind: LineKind) -> facets::PanelRow {
     let lines = members.iter().map(|setting| Line {
         name: if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) },
         style: settings.style_on(setting, &settings.axes),
-        kind: stroke,
+        kind,
         dots: curves[&setting.number].clone(),
     });
     facets::PanelRow { title: String::new(), panels: vec![Facet { lines: lines.collect(), ..Facet::default() }] }
 }
 
-/// Legend entries that explain why some settings have no line.
+/// Returns legend entries that explain why some settings have no line.
 fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
     let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
-    let mut keys = Vec::new();
-    for (zero, words) in kinds {
+    let mut entries = Vec::new();
+    for (zero, label) in kinds {
         let (members, others): (Vec<&Setting>, Vec<&Setting>) = measured.iter().partition(|setting| {
-            let its_zero = setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf);
-            its_zero == zero && !curves.contains_key(&setting.number)
+            let setting_zero = setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf);
+            setting_zero == zero && !curves.contains_key(&setting.number)
         });
         if members.is_empty() {
             continue;
@@ -271,20 +267,20 @@ fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<LegendEntry> {
         let labels: Vec<_> = members.iter().map(|setting| settings.label(setting)).collect();
         let does_overlap_decide =
             members.iter().all(|setting| setting.overlaps()) && !others.iter().any(|setting| setting.overlaps());
-        let which = if does_overlap_decide {
+        let condition = if does_overlap_decide {
             if has_named_levels(&measured) { "if reads and writes overlap".into() } else { "if R+W>N".into() }
         } else if settings.are_quorums {
             format!("with N/R/W = {}", listed(&labels))
         } else {
             format!("with {}", listed(&labels))
         };
-        keys.push(LegendSymbol::None.with_label(format!("{words} {which}")));
+        entries.push(LegendSymbol::None.with_label(format!("{label} {condition}")));
     }
-    keys
+    entries
 }
 
-/// Adds predictions as crosses to the figure `visibility`, within the time range of each line. `predicted` maps the
-/// number of a setting to pairs of time and stale share. Returns whether any were added.
+/// Adds predictions as crosses to the `visibility` figure, within each line's time range. `predicted` maps a setting
+/// number to pairs of time and stale read rate. Returns whether any were added.
 pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(f64, f64)>) -> bool {
     const MODEL: &str = "WARS model";
     const LIMIT: &str = "In the WARS model, every replica is a network delay away from the coordinator. Where replicas \

@@ -1,5 +1,5 @@
-//! Divides the numbers of each setting by those of its baseline: the setting that has the baseline's values, and its own on
-//! all other axes.
+//! Divides each setting's values by those of its baseline: the setting with the `--baseline` values, and equal values
+//! on all other axes.
 
 use std::collections::BTreeMap;
 
@@ -17,51 +17,53 @@ use crate::view::figures::settings::Settings;
 pub(super) struct Baseline<'a> {
     pub label: String,
     settings: &'a Settings<'a>,
-    /// For each setting its baseline, unless the sweep has skipped that.
+    /// Each setting's baseline, or `None` if the sweep skipped it.
     of: Vec<Option<usize>>,
 }
 
 impl<'a> Baseline<'a> {
-    pub fn new(given: &[(String, String)], settings: Option<&'a Settings<'a>>) -> Result<Baseline<'a>, InputError> {
+    pub fn new(
+        assignments: &[(String, String)],
+        settings: Option<&'a Settings<'a>>,
+    ) -> Result<Baseline<'a>, InputError> {
         const OPTION: &str = "--baseline";
         let Some(settings) = settings else {
             return Err(InputError::new("needs results of a sweep, not of a single run").field(OPTION));
         };
-        let all = settings.numbers.settings();
-        let axes = all.first().copied().unwrap_or_default().iter().map(|(axis, _)| axis.as_str());
+        let all_settings = settings.numbers.settings();
+        let axes = all_settings.first().copied().unwrap_or_default().iter().map(|(axis, _)| axis.as_str());
 
         let mut fixed = BTreeMap::new();
         let mut labels = Vec::new();
-        for (name, wanted) in given {
+        for (name, wanted) in assignments {
             let axis = axis_called(name, axes.clone()).or_else(|| axis_called(&name.to_lowercase(), axes.clone()));
             let Some(index) = axes.clone().position(|candidate| Some(candidate) == axis) else {
                 return Err(InputError::unknown("axis", name, axes.map(written_name)).field(OPTION));
             };
-            let values = distinct(all.iter().map(|setting| setting[index].1.as_str()));
+            let values = distinct(all_settings.iter().map(|setting| setting[index].1.as_str()));
             let Some(value) = label_meant(wanted, &values) else {
                 return Err(InputError::unknown("value", wanted, values.iter().map(String::as_str)).field(OPTION));
             };
-            labels.push(value_label(&all[0][index].0, value));
+            labels.push(value_label(&all_settings[0][index].0, value));
             fixed.insert(index, value.clone());
         }
 
-        // The baseline of a setting has the given values, and those of the setting on all other axes.
-        let numbers = BTreeMap::from_iter(all.iter().copied().zip(0..));
+        let index_by_values = BTreeMap::from_iter(all_settings.iter().copied().zip(0..));
         let mut baselines = Vec::new();
-        for values in &all {
+        for values in &all_settings {
             let mut wanted = values.to_vec();
             for (index, value) in &fixed {
                 wanted[*index].1.clone_from(value);
             }
-            baselines.push(numbers.get(&wanted[..]).copied());
+            baselines.push(index_by_values.get(&wanted[..]).copied());
         }
         Ok(Baseline { label: labels.join(", "), settings, of: baselines })
     }
 
-    /// The ratio of a number for each subject. Adds notes on those that lack a value or an interval.
+    /// Returns a metric's ratio for each subject. Adds notes on those that lack a value or an interval.
     pub fn ratios(
         &self,
-        number: &Plotted,
+        metric: &Plotted,
         subjects: &[Subject],
         slices: &[Slice],
         cells: &BTreeMap<&Query, Vec<Cell>>,
@@ -72,20 +74,20 @@ impl<'a> Baseline<'a> {
             return Err(error.field("--baseline").hint("run the sweep again"));
         }
         let mut ratios = Vec::new();
-        let mut lacks = BTreeMap::<&str, Vec<String>>::new();
+        let mut subjects_by_note = BTreeMap::<&str, Vec<String>>::new();
         for subject in subjects {
-            let query = number.within(subject.split).expect("a column has no baseline");
+            let query = metric.within(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");
             let cell = cells[&query][subject.setting];
             let baseline = self.of[subject.setting];
             let medians = cell.statistic == Statistic::Median;
-            let of_failures = matches!(number.source, Source::Failures(_));
-            let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, of_failures));
+            let is_failure_rate = matches!(metric.source, Source::Failures(_));
+            let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, is_failure_rate));
             let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, cell.statistic));
             let is_exact = baseline == Some(subject.setting) || cell.zero() == Some(Zero::Guaranteed);
             ratio.interval.take_if(|_| is_exact);
-            let why = match (ratio.value, ratio.interval) {
-                // The number itself has a note.
+            let template = match (ratio.value, ratio.interval) {
+                // The metric itself already has a note.
                 _ if cell.value.is_err() => None,
                 _ if baseline.is_none() => Some("No ratio of {}, because the sweep has skipped the baseline"),
                 (Err(_), _) => Some("No ratio of {}, because that of the baseline is 0 or has no value"),
@@ -96,30 +98,33 @@ impl<'a> Baseline<'a> {
                 _ if ratio.runs_without > 0 => Some("The ratio of {} leaves out seeds in which it is undefined"),
                 _ => None,
             };
-            if let Some(why) = why {
-                lacks.entry(why).or_default().push(subject.label(|_| true));
+            if let Some(template) = template {
+                subjects_by_note.entry(template).or_default().push(subject.label(|_| true));
             }
             ratios.push(ratio);
         }
-        let sentence = |(why, marks): (&str, Vec<String>)| {
-            format!("{}: {}", why.replace("{}", &number.to_string()), listed(&marks))
+        let sentence = |(template, labels): (&str, Vec<String>)| {
+            format!("{}: {}", template.replace("{}", &metric.to_string()), listed(&labels))
                 .trim_end_matches([':', ' '])
                 .to_string()
                 + "."
         };
-        notes.extend(lacks.into_iter().map(sentence));
+        notes.extend(subjects_by_note.into_iter().map(sentence));
         Ok(ratios)
     }
 
-    /// Says what the ratios and their intervals are.
+    /// Describes the ratios and their intervals.
     pub fn description(&self, ratios: &[Vec<Cell>]) -> String {
         let known = || ratios.iter().flatten().filter(|ratio| ratio.value.is_ok() && self.settings.seeds.1 > 1);
         let (medians, others): (Vec<_>, Vec<_>) = known().partition(|ratio| ratio.statistic == Statistic::Median);
-        let of_others = others.first().map(|_| "Ratios have 95 % confidence intervals from paired seeds.".to_string());
-        let of_medians = medians.first().map(|_| {
-            let which = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
-            format!("{which} are those of paired seeds: {}", lower(&self.settings.description(medians.iter().copied())))
+        let other_note = others.first().map(|_| "Ratios have 95 % confidence intervals from paired seeds.".to_string());
+        let median_note = medians.first().map(|_| {
+            let prefix = if others.is_empty() { "Ratios" } else { "Where runs are not pooled, ratios" };
+            format!(
+                "{prefix} are those of paired seeds: {}",
+                lower(&self.settings.description(medians.iter().copied()))
+            )
         });
-        of_others.into_iter().chain(of_medians).collect::<Vec<_>>().join(" ")
+        other_note.into_iter().chain(median_note).collect::<Vec<_>>().join(" ")
     }
 }

@@ -1,4 +1,4 @@
-//! A distribution of all runs together: its CDF, or its tail on a logarithmic axis.
+//! Plots a distribution pooled over all runs, as a CDF or as its tail on a logarithmic axis.
 
 use super::{Content, Subject, Trace};
 use crate::measure::humanize::precise_percent;
@@ -10,7 +10,7 @@ use crate::scenario::show::custom::{CustomFigure, Source};
 use crate::view::figures::common::listed;
 use crate::view::figures::quantity::shared_label;
 
-/// The points of a line: evenly spaced shares, and more for each decade of the tail.
+/// A line has evenly spaced quantiles, plus extra points in each decade of the tail.
 const SHARES: u32 = 200;
 const PER_DECADE: i32 = 25;
 /// Times are drawn on a logarithmic axis if they span this factor.
@@ -22,17 +22,17 @@ pub(super) fn content<'a>(
     subjects: &'a [Subject<'a>],
     is_tail: bool,
 ) -> Result<Content<'a>, Unanswered> {
-    let all = numbers.samples(&figure.queries())?;
+    let samples_by_query = numbers.samples(&figure.queries())?;
     let mut traces = Vec::new();
-    let mut remarks = Remarks::default();
-    for (y, number) in figure.y.iter().enumerate() {
-        let Source::Samples(of) = number.source else {
+    let mut line_notes = Remarks::default();
+    for (y, metric) in figure.y.iter().enumerate() {
+        let Source::Samples(distribution) = metric.source else {
             unreachable!("a distribution shares its figure with no number")
         };
         for subject in subjects {
-            let samples = &all[&number.within(subject.split).expect("it is no column")][subject.setting];
-            let name = [number.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
-            let points = line(samples, of, is_tail).into_iter().map(|(x, q)| Point {
+            let samples = &samples_by_query[&metric.within(subject.split).expect("it is no column")][subject.setting];
+            let name = [metric.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
+            let points = line(samples, distribution, is_tail).into_iter().map(|(x, q)| Point {
                 x,
                 y: if is_tail { 1.0 - q } else { q },
                 setting: Some(subject.setting as u64),
@@ -42,17 +42,17 @@ pub(super) fn content<'a>(
 
             if let Samples::Histogram(ok, failed @ 1..) = samples {
                 let failed = precise_percent(*failed as f64 / (ok.count + failed) as f64);
-                if of.op_class().is_none() {
-                    remarks.lower_bounds.push(format!("{name} ({failed})"));
-                } else if of.includes_failures() {
-                    remarks.failures_last.push(format!("{name} ({failed} fail)"));
+                if distribution.op_class().is_none() {
+                    line_notes.lower_bounds.push(format!("{name} ({failed})"));
+                } else if distribution.includes_failures() {
+                    line_notes.failures_last.push(format!("{name} ({failed} fail)"));
                 } else {
-                    remarks.failures_left_out.push(format!("{name} ({failed} fail)"));
+                    line_notes.failures_left_out.push(format!("{name} ({failed} fail)"));
                 }
             }
             let have_all_failed = matches!(samples, Samples::Histogram(ok, 1..) if ok.count == 0);
             if points.is_empty() && !have_all_failed {
-                remarks.too_few.push(name);
+                line_notes.too_few.push(name);
             }
             traces.push(Trace { y, subject, points, shades: Vec::new() });
         }
@@ -72,13 +72,13 @@ pub(super) fn content<'a>(
         style: SeriesStyle::Line,
         traces,
         statistic: statistic.join(" "),
-        notes: remarks.notes(),
+        notes: line_notes.notes(),
         open_ended: Vec::new(),
         warnings: Vec::new(),
     })
 }
 
-/// The names of the lines that need a note, by its reason.
+/// The names of the lines that need a note, grouped by reason.
 #[derive(Default)]
 struct Remarks {
     failures_left_out: Vec<String>,
@@ -102,13 +102,13 @@ impl Remarks {
 
 fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
     let points = traces.iter().flat_map(|trace| &trace.points);
-    let least = points.clone().map(|point| point.x).fold(f64::INFINITY, f64::min);
-    let most = points.clone().map(|point| point.x).fold(0.0, f64::max);
+    let min = points.clone().map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let max = points.clone().map(|point| point.x).fold(0.0, f64::max);
     // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
-    let least_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
-    let is_log = figure.y[0].unit() != Unit::Count && least > 0.0 && (is_tail || most >= LOG_SPAN * least_median);
+    let min_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let is_log = figure.y[0].unit() != Unit::Count && min > 0.0 && (is_tail || max >= LOG_SPAN * min_median);
     // Values far from 0 would otherwise make one vertical stroke.
-    let begins_at_zero = !is_log && 2.0 * least <= most;
+    let begins_at_zero = !is_log && 2.0 * min <= max;
     Axis {
         label: shared_label(&Vec::from_iter(&figure.y)),
         scale: if is_log { Scale::Log } else { Scale::Linear },
@@ -117,22 +117,23 @@ fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
     }
 }
 
-/// Values with the share of the samples at or below each.
-fn line(samples: &Samples, of: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
-    let count = samples.count(of) as f64;
-    let succeeded = samples.latencies(of).map_or(1.0, |times| times.ok.count as f64 / count);
+/// Returns values paired with the fraction of samples at or below them.
+fn line(samples: &Samples, distribution: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
+    let count = samples.count(distribution) as f64;
+    let succeeded = samples.latencies(distribution).map_or(1.0, |times| times.ok.count as f64 / count);
     let last = succeeded.min(if is_tail { 1.0 - SLOWER_OPERATIONS_MIN / count } else { 1.0 });
     if count == 0.0 || last <= 0.0 {
         return Vec::new();
     }
     let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(PER_DECADE));
-    let tail = std::iter::successors(Some(0.1), |left| Some(left * ratio))
-        .take_while(|left| *left > (1.0 - last).max(0.5 / count));
+    let tail = std::iter::successors(Some(0.1), |remaining| Some(remaining * ratio))
+        .take_while(|remaining| *remaining > (1.0 - last).max(0.5 / count));
     let body = (1..SHARES).map(|step| f64::from(step) / f64::from(SHARES));
-    let mut shares: Vec<_> = body.chain(tail.map(|left| 1.0 - left)).filter(|q| *q < last).chain([last]).collect();
-    shares.sort_by(f64::total_cmp);
+    let mut quantiles: Vec<_> =
+        body.chain(tail.map(|remaining| 1.0 - remaining)).filter(|q| *q < last).chain([last]).collect();
+    quantiles.sort_by(f64::total_cmp);
     let mut points: Vec<_> =
-        shares.into_iter().map(|q| (samples.quantile(of, q), q)).filter(|(x, _)| x.is_finite()).collect();
+        quantiles.into_iter().map(|q| (samples.quantile(distribution, q), q)).filter(|(x, _)| x.is_finite()).collect();
     points.splice(..0, points.first().map(|(x, _)| (*x, 0.0)));
     points
 }

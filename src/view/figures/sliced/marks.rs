@@ -13,10 +13,10 @@ use crate::view::figures::common::{Estimate, axis, distinct, unfinished_estimate
 use crate::view::figures::metric::{scale_of, scale_of_steps};
 use crate::view::figures::units::NumericAxis;
 
-/// A number that is named as a column has the digits of that column.
-fn estimate(number: &Plotted, value: &Cell) -> Option<Estimate> {
+/// Returns a cell's estimate. A metric named as a stored column is rounded to that column's precision.
+fn estimate(metric: &Plotted, value: &Cell) -> Option<Estimate> {
     let (value, interval) = value.estimate()?;
-    Some((if is_total(number) { round_significant(value, 6) } else { value }, interval))
+    Some((if is_total(metric) { round_significant(value, 6) } else { value }, interval))
 }
 
 pub(super) fn content<'a>(
@@ -26,7 +26,7 @@ pub(super) fn content<'a>(
     is_sweep: bool,
 ) -> Content<'a> {
     let are_bars = figure.kind == Kind::Bars;
-    let (mut x, style, places) = match &figure.x {
+    let (mut x, style, positions) = match &figure.x {
         Abscissa::Dimension(dimension) => along_dimension(dimension, subjects, are_bars),
         Abscissa::Number(x) => (
             x.axis(),
@@ -41,27 +41,27 @@ pub(super) fn content<'a>(
         Abscissa::Time | Abscissa::Values { .. } => unreachable!("series and distributions have no marks"),
     };
     if x.scale == Scale::Linear {
-        let values = places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite());
+        let values = positions.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite());
         x.scale = if matches!(figure.x, Abscissa::Number(_)) { scale_of(values) } else { scale_of_steps(values) };
     }
 
     let mut traces = Vec::new();
-    for (y, number) in figure.y.iter().enumerate() {
-        let aside = if figure.x == Abscissa::Numbers { y as f64 } else { 0.0 };
-        for (at, ((subject, place), value)) in subjects.iter().zip(&places).zip(values.drawn(y)).enumerate() {
+    for (y, metric) in figure.y.iter().enumerate() {
+        let x_offset = if figure.x == Abscissa::Numbers { y as f64 } else { 0.0 };
+        for (index, ((subject, position), value)) in subjects.iter().zip(&positions).zip(values.drawn(y)).enumerate() {
             let setting = is_sweep.then_some(subject.setting as u64);
             let height = match unfinished_estimate(value) {
                 Some(arrow) if !are_bars && values.relative.is_none() => Some(arrow),
-                _ => estimate(number, value),
+                _ => estimate(metric, value),
             };
-            let points = match (*place, height) {
+            let points = match (*position, height) {
                 (Some((x, x_interval)), Some((y, y_interval))) => {
-                    vec![Point { x: x + aside, y, x_interval, y_interval, label: None, setting }]
+                    vec![Point { x: x + x_offset, y, x_interval, y_interval, label: None, setting }]
                 }
                 // A missing bar would look like a zero.
                 (Some((x, _)), None) if are_bars => {
-                    let label = Some(gap_label(&values.absolute[y][at], number));
-                    vec![Point { x: x + aside, y: f64::NAN, label, setting, ..Point::default() }]
+                    let label = Some(gap_label(&values.absolute[y][index], metric));
+                    vec![Point { x: x + x_offset, y: f64::NAN, label, setting, ..Point::default() }]
                 }
                 _ => Vec::new(),
             };
@@ -75,7 +75,7 @@ pub(super) fn content<'a>(
     Content { x, y: figure.y.clone(), baseline, style, traces, statistic, notes, warnings, open_ended }
 }
 
-/// The axis of a dimension, the style that suits it, and the place of each subject on it.
+/// Returns a dimension's axis, a suitable series style, and each subject's position on the axis.
 fn along_dimension(
     dimension: &Dimension,
     subjects: &[Subject],
@@ -84,16 +84,16 @@ fn along_dimension(
     let values = subjects.iter().map(|subject| subject.value(dimension));
     let names = distinct(values.clone());
     if !are_bars && let Some(numeric) = NumericAxis::of_labels(dimension.name(), &names) {
-        let places = values.map(|value| Some((numeric.position_of_label(value)?, None))).collect();
-        return (axis(numeric.label(), Scale::Linear, Form::Plain), SeriesStyle::Line, places);
+        let positions = values.map(|value| Some((numeric.position_of_label(value)?, None))).collect();
+        return (axis(numeric.label(), Scale::Linear, Form::Plain), SeriesStyle::Line, positions);
     }
-    let places = values.map(|value| Some((names.iter().position(|name| name == value)? as f64, None))).collect();
-    (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, places)
+    let positions = values.map(|value| Some((names.iter().position(|name| name == value)? as f64, None))).collect();
+    (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, positions)
 }
 
-fn gap_label(value: &Cell, number: &Plotted) -> String {
+fn gap_label(value: &Cell, metric: &Plotted) -> String {
     match value.value {
         Ok(_) | Err(Gap::NoData) => "no value".into(),
-        Err(_) => cell(value, number.unit(), 0).text,
+        Err(_) => cell(value, metric.unit(), 0).text,
     }
 }

@@ -1,4 +1,4 @@
-//! Custom figures of any stored number: by window, group and region, and over time.
+//! Builds custom figures of any stored metric: by window, client group or region, and over time.
 
 mod baseline;
 mod cells;
@@ -51,30 +51,30 @@ struct Trace<'a> {
 /// The data of a figure before it is arranged in panels.
 struct Content<'a> {
     x: Axis,
-    /// The numbers of the figure, and then those that explain them if there is room.
+    /// The requested metrics, followed by explanatory ones that are drawn if there is room.
     y: Vec<Plotted>,
     /// The label of the baseline, if the points are ratios.
     baseline: Option<String>,
     style: SeriesStyle,
     traces: Vec<Trace<'a>>,
-    /// What the points and their intervals are.
+    /// A description of the points and their intervals.
     statistic: String,
     notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     warnings: Vec<String>,
-    /// The notes on values that have no end.
+    /// The notes on unfinished values.
     open_ended: Vec<String>,
 }
 
 impl Subject<'_> {
     fn value(&self, dimension: &Dimension) -> &str {
-        self.values.iter().find(|(listed, _)| listed == dimension).map_or("", |(_, value)| value)
+        self.values.iter().find(|(other, _)| other == dimension).map_or("", |(_, value)| value)
     }
 
-    /// The subject's values on the chosen dimensions, such as `r=quorum, us`.
-    fn label(&self, is_chosen: impl Fn(&Dimension) -> bool) -> String {
+    /// Formats the subject's values on the selected dimensions, as in `r=quorum, us`.
+    fn label(&self, is_selected: impl Fn(&Dimension) -> bool) -> String {
         let parts =
-            self.values.iter().filter(|(dimension, _)| is_chosen(dimension)).map(
+            self.values.iter().filter(|(dimension, _)| is_selected(dimension)).map(
                 |(dimension, value)| match dimension {
                     Dimension::Axis(_) => format!("{}={value}", dimension.name()),
                     _ => value.clone(),
@@ -95,7 +95,7 @@ pub(crate) fn sliced(
     drawing(&settings.numbers, Some(&settings), options, true)
 }
 
-/// One number of a sweep as a plain chart.
+/// Plots one metric of a sweep as a plain chart.
 pub(super) fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, Unanswered> {
     let options =
         FigureOptions { y: vec![y.into()], x: Some(x.into()), by: by.map(String::from), ..FigureOptions::default() };
@@ -111,27 +111,27 @@ fn drawing(
     options: &FigureOptions,
     allows_facets: bool,
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
-    let chosen = settings.map_or(vec![0], |all| all.list.iter().map(|setting| setting.number).collect());
+    let selected = settings.map_or(vec![0], |settings| settings.list.iter().map(|setting| setting.number).collect());
     let values = numbers.settings();
-    let chosen: Vec<_> = chosen.into_iter().filter_map(|number| Some((number, *values.get(number)?))).collect();
-    // Each axis, with the number of its values among the chosen settings.
+    let selected: Vec<_> = selected.into_iter().filter_map(|number| Some((number, *values.get(number)?))).collect();
+    // Each axis with its number of values among the selected settings.
     let mut axes = Vec::new();
     for (index, (name, _)) in values.first().copied().unwrap_or_default().iter().enumerate() {
-        let labels = chosen.iter().filter_map(|(_, labels)| Some(labels.get(index)?.1.as_str()));
+        let labels = selected.iter().filter_map(|(_, labels)| Some(labels.get(index)?.1.as_str()));
         axes.push((name.as_str(), distinct(labels).len()));
     }
 
-    let (mut options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
+    let (mut options, omitted_note) = with_columns_of_the_screen(options, numbers, &axes)?;
     let sole_topic = topics::sole_topic(&options);
     if sole_topic.is_some() && axes.is_empty() {
-        // Like a table, the scorecard of a topic needs no axis.
+        // Like a table, a topic's scorecard needs no axis.
         options.kind = Some("table".into());
     }
     let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
         .map_err(|(option, error)| error.field(format!("--{option}")))?;
     let topic_columns = topics::drop_idle(&mut figure, numbers)?;
     let mut subjects = Vec::new();
-    for (setting, setting_values) in chosen {
+    for (setting, setting_values) in selected {
         let labels = naming_values(&figure, setting_values, &axes);
         subjects.extend(figure.splits.iter().map(|split| Subject {
             setting,
@@ -150,18 +150,18 @@ fn drawing(
         Kind::Heatmap | Kind::Table => of_cells(numbers, settings, &figure, &subjects)?,
         Kind::Marks | Kind::Bars => {
             let is_plain = options.window.is_none() && options.name.is_empty() && figure.kind == Kind::Marks;
-            let of_columns = match settings {
+            let stored_file_name = match settings {
                 Some(settings) if is_plain => name_from_columns(&figure, settings),
                 _ => None,
             };
-            of_marks(numbers, settings, &figure, &subjects, of_columns, allows_facets)?
+            of_marks(numbers, settings, &figure, &subjects, stored_file_name, allows_facets)?
         }
     };
 
     if let Some(settings) = settings {
         zeros::shelve(&mut drawing, &figure, settings);
     }
-    if let Some(note) = left_out {
+    if let Some(note) = omitted_note {
         *drawing.name_mut() = "table".into();
         if !note.is_empty() {
             warnings.push(note);
@@ -174,22 +174,22 @@ fn drawing(
     Ok((drawing, warnings))
 }
 
-/// The values of a setting that name its marks. `axes` has the number of drawn values of each axis.
+/// Returns the axis values that label a setting's points. `axes` has each axis's number of plotted values.
 fn naming_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&str, usize)]) -> Split {
-    let mut named = Vec::new();
+    let mut labels = Vec::new();
     for ((axis, value), (_, count)) in values.iter().zip(axes) {
         let axis = Dimension::Axis(axis.clone());
-        // A line that `where` has left alone keeps its name, and so its style.
-        let is_asked = figure.by.as_ref() == Some(&axis) || figure.x == Abscissa::Dimension(axis.clone());
-        if *count > 1 || is_asked {
-            named.push((axis, value.clone()));
+        // A line that is the only one left by `where` keeps its name, and thus its style.
+        let is_requested = figure.by.as_ref() == Some(&axis) || figure.x == Abscissa::Dimension(axis.clone());
+        if *count > 1 || is_requested {
+            labels.push((axis, value.clone()));
         }
     }
-    named
+    labels
 }
 
-/// Gives a table without numbers those of the screen. It then also returns a note on those that it cannot have, which may
-/// be empty.
+/// Gives a table without metrics the terminal output's columns. In that case, also returns a possibly empty note on the
+/// columns that it cannot include.
 fn with_columns_of_the_screen(
     options: &FigureOptions,
     numbers: &Numbers,
@@ -203,29 +203,31 @@ fn with_columns_of_the_screen(
         Files::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
     };
     let has_own_table = has_show && columns.iter().any(|column| column.asked);
-    let shown = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
-    let names = shown.map(|column| {
+    let visible = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
+    let names = visible.map(|column| {
         column
             .query()
             .map_or_else(|| format!("harms.{}.fraction {}", column.of, column.narrowed), |query| query.to_string())
     });
-    let (y, others): (Vec<_>, Vec<_>) = names.partition(|name| {
+    let (y, rejected): (Vec<_>, Vec<_>) = names.partition(|name| {
         CustomFigure::from_options(&FigureOptions { y: vec![name.clone()], ..options.clone() }, axes, &numbers.parts)
             .is_ok()
     });
-    match (&y[..], &others[..]) {
+    match (&y[..], &rejected[..]) {
         ([], []) => Err(InputError::new("these results have no table of their own").hint("name its numbers with --y")),
-        // Whatever is wrong with the other options is reported for these numbers.
-        ([], _) => Ok((FigureOptions { y: others, ..options.clone() }, None)),
+        // Keep the rejected metrics, so that the error in the other options is reported.
+        ([], _) => Ok((FigureOptions { y: rejected, ..options.clone() }, None)),
         (_, []) => Ok((FigureOptions { y, ..options.clone() }, Some(String::new()))),
-        _ => Ok((FigureOptions { y, ..options.clone() }, Some(format!("The table cannot have {}.", listed(&others))))),
+        _ => {
+            Ok((FigureOptions { y, ..options.clone() }, Some(format!("The table cannot have {}.", listed(&rejected)))))
+        }
     }
 }
 
 fn about(numbers: &Numbers, settings: Option<&Settings>, statistic: &str) -> String {
     match (numbers.files, settings) {
         (Files::Run(run), _) => run_subtitle(run, statistic),
-        (_, settings) => settings.map(|all| all.about(statistic)).unwrap_or_default(),
+        (_, settings) => settings.map(|settings| settings.about(statistic)).unwrap_or_default(),
     }
 }
 
@@ -239,10 +241,10 @@ fn of_cells(
     let (name, title) = name_and_title(numbers, figure, values.relative.as_ref().map(|(label, _)| label));
     let about = about(numbers, settings, &values.statistic);
     let mut notes = [&values.warnings[..], &values.notes].concat();
-    let is_open = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
-    let has_open_end =
-        (figure.kind == Kind::Table || values.relative.is_none()) && values.absolute.iter().flatten().any(is_open);
-    if has_open_end {
+    let is_unbounded = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
+    let has_unbounded =
+        (figure.kind == Kind::Table || values.relative.is_none()) && values.absolute.iter().flatten().any(is_unbounded);
+    if has_unbounded {
         notes.push("∞: the runs are too few for an upper limit.".into());
     }
     let drawing = if figure.kind == Kind::Table {
@@ -260,13 +262,13 @@ fn of_cells(
     Ok((drawing, values.warnings))
 }
 
-/// `of_columns` is the name of a figure of the columns of a stored table.
+/// Builds a chart or facets. `stored_file_name` is set if the figure plots columns of a stored table.
 fn of_marks(
     numbers: &Numbers,
     settings: Option<&Settings>,
     figure: &CustomFigure,
     subjects: &[Subject],
-    of_columns: Option<String>,
+    stored_file_name: Option<String>,
     allows_facets: bool,
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
     let mut content = match figure.x {
@@ -280,11 +282,11 @@ fn of_marks(
         return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
     }
 
-    // Scripts rely on the file of a column, or of a number that runs have, so it is written even if it has only notes.
-    let is_stored_column = allows_facets && of_columns.is_some();
+    // Scripts rely on the file for a stored column or a measured metric, so it is written even if it has only notes.
+    let is_stored_column = allows_facets && stored_file_name.is_some();
     let is_measured_but_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
-    let is_relied_on = is_stored_column || is_measured_but_withheld;
-    let may_be_empty = is_relied_on && !subjects.is_empty() && content.baseline.is_none();
+    let is_required = is_stored_column || is_measured_but_withheld;
+    let may_be_empty = is_required && !subjects.is_empty() && content.baseline.is_none();
     let has_value = content.traces.iter().flat_map(|trace| &trace.points).any(|point| point.y.is_finite());
     if !has_value && !may_be_empty {
         return Err(nothing_to_draw(figure, &content).into());
@@ -297,7 +299,7 @@ fn of_marks(
     let mut warnings = std::mem::take(&mut content.warnings);
     let unfinished: Vec<_> = content.notes.iter().filter(|note| content.open_ended.contains(note)).cloned().collect();
     content.notes.splice(..0, warnings.clone());
-    // Unfinished times become warnings too, since a table of the data lacks the notes.
+    // Notes on unfinished durations become warnings too, since the exported data lacks notes.
     warnings.extend(unfinished);
 
     let is_joined = is_stored_column && content.style == SeriesStyle::Line;
@@ -308,9 +310,9 @@ fn of_marks(
     } else {
         Layout::Chart
     };
-    let of_run = settings.is_none().then(|| Styles::new(numbers, Vec::new()));
-    let styles = settings.map(|all| &all.styles).or(of_run.as_ref()).expect("one of the two is there");
-    Ok((panels::drawing(figure, content, styles, [of_columns.unwrap_or(name), title, about], layout), warnings))
+    let run_styles = settings.is_none().then(|| Styles::new(numbers, Vec::new()));
+    let styles = settings.map(|settings| &settings.styles).or(run_styles.as_ref()).expect("one of the two is there");
+    Ok((panels::drawing(figure, content, styles, [stored_file_name.unwrap_or(name), title, about], layout), warnings))
 }
 
 fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
@@ -321,7 +323,8 @@ fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
     InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
 }
 
-/// One column of `summary.csv` or `windows.csv` against an axis or another column is named after these, units included.
+/// Returns the file name for a plot of one `summary.csv` or `windows.csv` column against an axis or another column. It
+/// uses the column names, including their units.
 fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
     let ([y], None | Some(Dimension::Axis(_))) = (&figure.y[..], &figure.by) else { return None };
     let x = match &figure.x {
@@ -332,19 +335,19 @@ fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<Strin
     Some(file_name(&format!("{}-against-{x}", stored_name(y, settings)?)))
 }
 
-/// The name of a number, if the sweep's tables have it.
-fn stored_name(number: &Plotted, settings: &Settings) -> Option<String> {
-    let Narrow { window, client: None, nodes: None, step: None } = &number.narrow else { return None };
-    let cells = settings.numbers.column(&number.column, window.as_deref().unwrap_or("all"));
-    let is_there = match window {
+/// Returns a metric's column name, if the sweep's tables have it.
+fn stored_name(metric: &Plotted, settings: &Settings) -> Option<String> {
+    let Narrow { window, client: None, nodes: None, step: None } = &metric.narrow else { return None };
+    let cells = settings.numbers.column(&metric.column, window.as_deref().unwrap_or("all"));
+    let is_stored = match window {
         Some(_) => cells.iter().any(|cell| cell.size().is_some()),
-        None => settings.numbers.column_names().contains(&number.column),
+        None => settings.numbers.column_names().contains(&metric.column),
     };
-    is_there.then(|| format!("{}{}", number.column, number.narrow))
+    is_stored.then(|| format!("{}{}", metric.column, metric.narrow))
 }
 
 fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
-    let (x, x_words) = match &figure.x {
+    let (x, x_label) = match &figure.x {
         Abscissa::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
         Abscissa::Values { .. } => ("cdf".into(), "as a CDF".into()),
         Abscissa::Numbers => Default::default(),
@@ -357,11 +360,11 @@ fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&St
     };
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
     let y = figure.y.iter().map(Plotted::to_string);
-    let labels = figure.y.iter().enumerate().map(|(at, y)| (at, label_along(&figure.x, y.label())));
-    let labels: Vec<_> = labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }).collect();
+    let labels = figure.y.iter().enumerate().map(|(index, y)| (index, label_along(&figure.x, y.label())));
+    let labels: Vec<_> = labels.map(|(index, label)| if index > 0 { lower(&label) } else { label }).collect();
     let subject = match &labels[..] {
         [first, other] => format!("{first} and {other}"),
-        all => listed(all),
+        many => listed(many),
     };
     // File systems limit the length of a name.
     let y: String = Vec::from_iter(y).join(" ").chars().take(120).collect();
@@ -371,17 +374,17 @@ fn name_and_title(numbers: &Numbers, figure: &CustomFigure, baseline: Option<&St
         Kind::Heatmap => "heatmap",
         Kind::Table => "table",
     };
-    // The headings of a table name its numbers, and have their units unless an axis runs across.
+    // A table's headings name its metrics, and include their units unless an axis runs across.
     let subject = match (figure.kind, &figure.y[..]) {
         (Kind::Table, [only]) => only.axis().label,
         (Kind::Table, [_, _, _, ..]) => "Results by setting".into(),
         _ => subject,
     };
     let relative = baseline.map_or(String::new(), |baseline| format!("{RELATIVE}{baseline}"));
-    (file_name(&format!("{y} {x}{by} {kind}")), format!("{}{by}{relative}", format!("{subject} {x_words}").trim_end()))
+    (file_name(&format!("{y} {x}{by} {kind}")), format!("{}{by}{relative}", format!("{subject} {x_label}").trim_end()))
 }
 
-/// Over time, a level "at the end" is the level at each time.
+/// Drops "at the end" on a time axis, where the metric is the level at each time.
 fn label_along(x: &Abscissa, label: String) -> String {
     if *x == Abscissa::Time { label.replacen(" at the end", "", 1) } else { label }
 }

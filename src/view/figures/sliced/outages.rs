@@ -1,31 +1,31 @@
-//! Where latency over time would hide an outage: buckets in which operations fail, or in which closed clients stall.
+//! Detects outages that latency over time would hide: buckets in which operations fail or closed-loop clients stall.
 
 use super::over_time::Bucket;
 use crate::measure::humanize::{duration_ms, precise_percent};
 use crate::results::numbers::Gap;
 
-/// With fewer operations in its fullest bucket, half as many in another may be noise.
+/// If the fullest bucket has fewer operations, a drop by half may be noise.
 const OPERATIONS_MIN: f64 = 100.0;
 
-/// The stretches of time in which failures reach a latency, each with the share of operations that fail.
+/// Describes the periods in which a latency falls among failed operations, each with its failure rate.
 pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
     let fails = |bucket: &Bucket| bucket.cell.value == Err(Gap::Failures);
-    let stretches = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|stretch| fails(&stretch[0]));
-    stretches.map(failure_words).collect()
+    let periods = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|period| fails(&period[0]));
+    periods.map(failure_words).collect()
 }
 
-fn failure_words(stretch: &[Bucket]) -> String {
-    let most = stretch.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
-    let up_to = if stretch.iter().any(|bucket| bucket.cell.failed < most) { "up to " } else { "" };
+fn failure_words(period: &[Bucket]) -> String {
+    let max_rate = period.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
+    let up_to = if period.iter().any(|bucket| bucket.cell.failed < max_rate) { "up to " } else { "" };
     format!(
         "{} to {} ({up_to}{} fail)",
-        duration_ms(stretch[0].at_ms),
-        duration_ms(stretch[stretch.len() - 1].to_ms),
-        precise_percent(most)
+        duration_ms(period[0].at_ms),
+        duration_ms(period[period.len() - 1].to_ms),
+        precise_percent(max_rate)
     )
 }
 
-/// Whether, while the load lasts, operations begin at less than half the rate of an earlier or later bucket.
+/// Returns whether, during the load, operations start at less than half the rate of an earlier or later bucket.
 pub(super) fn has_stall(buckets: &[Bucket], load_ends_ms: f64) -> bool {
     // Clients that start late may do so within a bucket.
     let idle = buckets.iter().take_while(|bucket| bucket.operations == 0.0).count();

@@ -1,4 +1,4 @@
-//! Series over time: a line for each setting, with a band over its seeds, and the faults shaded.
+//! Plots time series: one line per setting, with a band over its seeds and its faults shaded.
 
 use super::{Content, Subject, Trace, outages};
 use crate::measure::humanize::duration_ms;
@@ -10,23 +10,23 @@ use crate::results::numbers::{Cell, FaultSpan, Files, Gap, Numbers, Statistic, U
 use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
 use crate::view::figures::common::{axis, distinct, listed, open_ended};
 
-/// The units of the time axis with their milliseconds. The first unit that fits five times into the runs is used.
+/// Time axis units with their length in milliseconds. The first that fits five times into the runs is used.
 const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
-/// Up to so many buckets are drawn as steps, so that no line climbs before its bucket.
+/// Up to this many buckets are drawn as steps, so that no line rises before its bucket.
 const STEPS_MAX: usize = 100;
 const STALL: &str =
     "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
 
-/// One bucket of all runs of a setting.
+/// One time bucket, aggregated over a setting's runs.
 pub(super) struct Bucket {
     pub at_ms: f64,
     pub to_ms: f64,
     pub cell: Cell,
-    /// Of a latency: the mean number of operations in a run.
+    /// For a latency, the mean number of operations per run.
     pub operations: f64,
 }
 
-/// The buckets of one number for one subject.
+/// The buckets of one metric for one subject.
 struct Line<'a> {
     y: usize,
     subject: &'a Subject<'a>,
@@ -44,7 +44,7 @@ pub(super) fn content<'a>(
     subjects: &'a [Subject<'a>],
 ) -> Result<Content<'a>, Unanswered> {
     let mut series = numbers.series(&figure.queries())?;
-    // After the load has ended, the counts and rates of clients are 0, which would look like an outage.
+    // After the load ends, client counts and rates are 0, which would look like an outage.
     let load_ends = numbers.parts.duration.as_ms();
     let has_settle = series.keys().any(|query| !query.metric.has_groups());
     for points in series.values_mut() {
@@ -58,21 +58,24 @@ pub(super) fn content<'a>(
     let time = TimeAxis { end_ms, unit_ms };
 
     let mut lines = Vec::new();
-    for (y, number) in figure.y.iter().enumerate() {
+    for (y, quantity) in figure.y.iter().enumerate() {
         lines.extend(subjects.iter().map(|subject| Line {
             y,
             subject,
-            buckets: buckets(numbers, &series, number, subject, end_ms),
+            buckets: buckets(numbers, &series, quantity, subject, end_ms),
         }));
     }
 
     let lengths = series.values().flatten().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
-    let least = lengths.clone().fold(f64::INFINITY, f64::min);
-    let most = lengths.fold(0.0, f64::max);
-    let length =
-        if least < most { format!("{} to {}", duration_ms(least), duration_ms(most)) } else { duration_ms(most) };
-    let is_cut = series.iter().any(|(query, all)| {
-        query.metric.is_additive() && all.iter().any(|point| point.to_ms - point.at_ms < 0.999 * least)
+    let min_length = lengths.clone().fold(f64::INFINITY, f64::min);
+    let max_length = lengths.fold(0.0, f64::max);
+    let length = if min_length < max_length {
+        format!("{} to {}", duration_ms(min_length), duration_ms(max_length))
+    } else {
+        duration_ms(max_length)
+    };
+    let is_last_bucket_short = series.iter().any(|(query, query_points)| {
+        query.metric.is_additive() && query_points.iter().any(|point| point.to_ms - point.at_ms < 0.999 * min_length)
     });
     let at_the_latest = if numbers.parts.durations_differ { " at the latest" } else { "" };
     let mut notes = Vec::new();
@@ -82,7 +85,7 @@ pub(super) fn content<'a>(
     if subjects.iter().any(|subject| faults(numbers, subject).1) {
         notes.push("Faults that differ between the seeds are not shaded.".into());
     }
-    if is_cut {
+    if is_last_bucket_short {
         notes.push("The last bucket is shorter, so its counts are lower.".into());
     }
 
@@ -108,42 +111,41 @@ pub(super) fn content<'a>(
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
     if lines.iter().flat_map(|line| &line.buckets).any(|bucket| bucket.cell.value == Err(Gap::TooFewSamples)) {
         // Longer buckets would close the gaps, but erase the stall.
-        let why = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
-        content.warnings.extend(why.map(|why| format!("There are gaps, because {why}.")));
+        let reason = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
+        content.warnings.extend(reason.map(|reason| format!("There are gaps, because {reason}.")));
     }
     Ok(content)
 }
 
-/// Names the stretches that have no value because only a lower bound is known, as of a time that never ended.
+/// Lists the periods for which only a lower bound is known, as for a duration that never ended.
 fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
-    let is_open = |bucket: &Bucket| bucket.cell.value == Err(Gap::Never);
-    let mut stretches = Vec::new();
+    let is_unfinished = |bucket: &Bucket| bucket.cell.value == Err(Gap::Never);
+    let mut periods = Vec::new();
     for line in lines {
-        for stretch in line
+        for period in line
             .buckets
-            .chunk_by(|bucket, next| is_open(bucket) == is_open(next))
-            .filter(|stretch| is_open(&stretch[0]))
+            .chunk_by(|bucket, next| is_unfinished(bucket) == is_unfinished(next))
+            .filter(|period| is_unfinished(&period[0]))
         {
-            let [from, to] = [stretch[0].at_ms, stretch[stretch.len() - 1].to_ms].map(duration_ms);
+            let [from, to] = [period[0].at_ms, period[period.len() - 1].to_ms].map(duration_ms);
             let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
-            stretches.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
+            periods.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
         }
     }
     let sentence = |note: String| {
-        let spans: Vec<_> =
-            stretches.iter().filter(|stretch| stretch.0 == note).map(|stretch| stretch.1.clone()).collect();
+        let spans: Vec<_> = periods.iter().filter(|period| period.0 == note).map(|period| period.1.clone()).collect();
         format!("{note}: {}.", listed(&spans))
     };
-    distinct(stretches.iter().map(|stretch| stretch.0.as_str()))
+    distinct(periods.iter().map(|period| period.0.as_str()))
         .into_iter()
         .map(sentence)
-        .reduce(|all, next| all + " " + &next)
+        .reduce(|text, next| text + " " + &next)
 }
 
-fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {
-    let query = number.within(subject.split).expect("only metrics have series");
-    let all = &series[&query];
-    let points = all[all.partition_point(|point| point.setting < subject.setting)..]
+fn buckets(numbers: &Numbers, series: &AllSeries, quantity: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {
+    let query = quantity.within(subject.split).expect("only metrics have series");
+    let all_points = &series[&query];
+    let points = all_points[all_points.partition_point(|point| point.setting < subject.setting)..]
         .iter()
         .take_while(|point| point.setting == subject.setting);
     let mut points: Vec<_> = points.filter(|point| point.at_ms < end_ms).copied().collect();
@@ -153,14 +155,14 @@ fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Su
         Bucket {
             at_ms: runs[0].at_ms,
             to_ms: runs[0].to_ms,
-            cell: if let Source::Failures(_) = number.source { cell.complement() } else { cell },
+            cell: if let Source::Failures(_) = quantity.source { cell.complement() } else { cell },
             operations: runs.iter().map(|run| run.operations(&query.metric)).sum::<u64>() as f64 / runs.len() as f64,
         }
     };
     points.chunk_by(|point, next| point.at_ms == next.at_ms).map(bucket).collect()
 }
 
-/// The faults that all runs of a subject have, and whether some have others.
+/// Returns the faults common to all of a subject's runs, and whether some runs have others.
 fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], bool) {
     match numbers.files {
         Files::Run(run) => (&run.values.shaded, false),
@@ -171,13 +173,13 @@ fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], boo
     }
 }
 
-/// In which bucket an operation counts.
+/// Describes which bucket an operation is counted in.
 fn counting(series: &AllSeries) -> &'static str {
-    let of_clients = series.keys().map(|query| &query.metric).filter(|metric| metric.has_groups());
-    let has = |at_end: bool| {
-        of_clients.clone().any(|metric| matches!(metric, Metric::Throughput(_) | Metric::Goodput(_)) == at_end)
+    let client_metrics = series.keys().map(|query| &query.metric).filter(|metric| metric.has_groups());
+    let has_metric = |at_end: bool| {
+        client_metrics.clone().any(|metric| matches!(metric, Metric::Throughput(_) | Metric::Goodput(_)) == at_end)
     };
-    match (has(false), has(true)) {
+    match (has_metric(false), has_metric(true)) {
         (true, true) => "; operations count at their arrival, but for throughput at their end",
         (true, false) => "; operations count at their arrival",
         (false, true) => "; operations count at their end",
@@ -185,56 +187,57 @@ fn counting(series: &AllSeries) -> &'static str {
     }
 }
 
-/// What the lines and bands of several seeds are.
+/// Describes the lines and bands over several seeds.
 fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
-    let all: Vec<_> =
-        figure.y.iter().enumerate().filter_map(|(y, number)| Some((statistic_word(lines, y)?, number))).collect();
-    let words = match &distinct(all.iter().map(|(word, _)| *word))[..] {
+    let names: Vec<_> =
+        figure.y.iter().enumerate().filter_map(|(y, quantity)| Some((statistic_word(lines, y)?, quantity))).collect();
+    let text = match &distinct(names.iter().map(|(name, _)| *name))[..] {
         [] => return String::new(),
-        [word] => word.clone(),
-        _ => listed(&all.iter().map(|(word, number)| format!("{word} for {number}")).collect::<Vec<_>>()),
+        [name] => name.clone(),
+        _ => listed(&names.iter().map(|(name, quantity)| format!("{name} for {quantity}")).collect::<Vec<_>>()),
     };
-    format!(" Lines are {words}, and bands span the seeds.")
+    format!(" Lines are {text}, and bands span the seeds.")
 }
 
 fn statistic_word(lines: &[Line], y: usize) -> Option<&'static str> {
-    let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
-    Some(match all.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
+    let all_buckets = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
+    Some(match all_buckets.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
         Statistic::Median => "medians",
         Statistic::Mean => "means",
         Statistic::Pooled => "pooled",
     })
 }
 
-/// Adds the failures and the stalls behind each latency, as warnings and as further numbers. Returns whether clients stall.
+/// Adds the failures and stalls behind each latency, as warnings and extra metrics. Returns whether clients stall.
 fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'a>], time: &TimeAxis) -> bool {
     let mut has_stall = false;
     for metric_lines in lines.chunk_by(|line, next| line.y == next.y) {
-        let number = content.y[metric_lines[0].y].clone();
-        let Some(class): Option<OpClass> = number.metric().and_then(|metric| metric.distribution()?.op_class()) else {
+        let quantity = content.y[metric_lines[0].y].clone();
+        let Some(class): Option<OpClass> = quantity.metric().and_then(|metric| metric.distribution()?.op_class())
+        else {
             continue;
         };
 
-        let mut stretches = Vec::new();
+        let mut periods = Vec::new();
         for line in metric_lines {
             let subject = line.subject.label(|_| true);
             for when in outages::failures(&line.buckets) {
-                stretches.push(format!("{subject} from {when}").trim().to_string());
+                periods.push(format!("{subject} from {when}").trim().to_string());
             }
         }
-        if !stretches.is_empty() {
-            content.warnings.push(format!("No {number}, because failures reach it: {}.", listed(&stretches)));
+        if !periods.is_empty() {
+            content.warnings.push(format!("No {quantity}, because failures reach it: {}.", listed(&periods)));
         }
         if !numbers.series_have_failures() && numbers.files.has_failures() {
             content.warnings.push(format!(
-                "These results do not say where operations failed, so {number} may show an outage as fast."
+                "These results do not say where operations failed, so {quantity} may show an outage as fast."
             ));
         }
 
-        let mut companions = Vec::new();
+        let mut panels = Vec::new();
         let mut buckets = metric_lines.iter().flat_map(|line| &line.buckets);
-        if !stretches.is_empty() || buckets.any(|bucket| bucket.cell.failed >= FAILED_MIN) {
-            companions.push(Companion {
+        if !periods.is_empty() || buckets.any(|bucket| bucket.cell.failed >= FAILED_MIN) {
+            panels.push(Companion {
                 source: Source::Failures(class),
                 substitute: class.success_metric(),
                 height: |bucket| (bucket.operations > 0.0).then_some(bucket.cell.failed),
@@ -244,7 +247,7 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
         if numbers.parts.has_closed_clients
             && metric_lines.iter().any(|line| outages::has_stall(&line.buckets, load_ends_ms))
         {
-            companions.push(Companion {
+            panels.push(Companion {
                 source: Source::Metric(class.count_metric()),
                 substitute: class.count_metric(),
                 height: |bucket| Some(bucket.operations),
@@ -252,8 +255,8 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
             has_stall = true;
         }
 
-        for Companion { source, substitute, height } in companions {
-            let added = Plotted::new(source, number.narrow.clone());
+        for Companion { source, substitute, height } in panels {
+            let added = Plotted::new(source, quantity.narrow.clone());
             let has_substitute = content.y.iter().any(|y| y.metric() == Some(&substitute) && y.narrow == added.narrow);
             if has_substitute || content.y.contains(&added) {
                 continue;
@@ -271,24 +274,24 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
     has_stall
 }
 
-/// A panel that shows an outage which a latency hides.
+/// An extra panel that reveals an outage hidden by a latency.
 struct Companion {
     source: Source,
-    /// A figure that has this metric needs no such panel.
+    /// A figure that already has this metric does not need the panel.
     substitute: Metric,
     height: fn(&Bucket) -> Option<f64>,
 }
 
 impl TimeAxis {
-    /// A point lies in the middle of its bucket, or at the end if the metric is a state at that time.
+    /// Builds a trace. Each point lies mid-bucket, or at the bucket's end if the metric is a state at that time.
     fn trace<'a>(
         &self,
         numbers: &Numbers,
         line: &Line<'a>,
-        number: &Plotted,
+        quantity: &Plotted,
         height: impl Fn(&Bucket) -> (Option<f64>, Option<(f64, f64)>),
     ) -> Trace<'a> {
-        let is_state = number.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
+        let is_state = quantity.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
         let is_step = !is_state && line.buckets.len() <= STEPS_MAX;
         let mut points = Vec::new();
         for bucket in &line.buckets {

@@ -13,22 +13,21 @@ use crate::view::figures::quantity::{RELATIVE, shared_label};
 use crate::view::figures::styles::Styles;
 use crate::view::figures::units::NumericAxis;
 
-/// The largest number of panels in a grid.
 const GRID_PANELS_MAX: usize = 36;
 
-/// A metric's label with more characters than this may leave a legend no room for the rest of a line's name.
+/// A longer metric label may leave the legend no room for the rest of a line's name.
 const LONG_LABEL: usize = 20;
 
-/// The largest number of dots whose labels fit into one panel.
+/// The maximum number of dots whose labels fit in one panel.
 const LABELLED_DOTS_MAX: usize = 25;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Layout {
-    /// Panels below each other.
+    /// Vertically stacked panels.
     Chart,
     /// A chart, or a grid if there are many panels.
     Any,
-    /// A grid of marks that lines join, each line named at its end.
+    /// A grid of connected markers, with each line labelled at its end.
     Joined,
 }
 
@@ -50,7 +49,7 @@ struct Arrangement<'a> {
     axes: Vec<Vec<usize>>,
     of_lines: Vec<&'a Dimension>,
     others: Vec<&'a Dimension>,
-    /// How many of `others` are split into panels. A scatter plot labels its dots with the rest.
+    /// How many of `other_dimensions` are split into panels. A scatter plot labels its dots with the rest.
     of_panels: usize,
 }
 
@@ -60,44 +59,55 @@ impl<'a> Arrangement<'a> {
     fn new(figure: &'a CustomFigure, content: &'a Content<'a>, styles: &'a Styles) -> Arrangement<'a> {
         let count =
             |dimension: &Dimension| distinct(content.traces.iter().map(|trace| trace.subject.value(dimension))).len();
-        let mut others: Vec<_> = content.traces[0].subject.values.iter().map(|(dimension, _)| dimension).collect();
-        // More values than colours become panels.
+        let mut other_dimensions: Vec<_> =
+            content.traces[0].subject.values.iter().map(|(dimension, _)| dimension).collect();
+        // If `by` has more values than there are colours, split it into panels.
         let by = figure.by.as_ref().filter(|by| count(by) <= SERIES_MAX);
-        others.retain(|dimension| figure.x != Abscissa::Dimension((*dimension).clone()) && by != Some(dimension));
-        let mut of_lines = Vec::from_iter(by);
+        other_dimensions
+            .retain(|dimension| figure.x != Abscissa::Dimension((*dimension).clone()) && by != Some(dimension));
+        let mut line_dimensions = Vec::from_iter(by);
         let mut lines = by.map_or(1, count);
 
         let mut axes = shared_axes(figure, content, lines);
         if figure.x != Abscissa::Numbers {
             lines *= axes.iter().map(Vec::len).max().unwrap_or(1);
         }
-        while let Some(last) = others.pop_if(|last| figure.by.is_none() && lines * count(last) <= SERIES_MAX) {
+        while let Some(last) = other_dimensions.pop_if(|last| figure.by.is_none() && lines * count(last) <= SERIES_MAX)
+        {
             lines *= count(last);
-            of_lines.push(last);
+            line_dimensions.push(last);
         }
-        // Bars of named values that stand alone have the styles of those names.
+        // A single series of bars over named values uses those names' styles.
         if let (Abscissa::Dimension(x), SeriesStyle::Bars, 1) = (&figure.x, content.style, lines)
             && let values = distinct(content.traces.iter().map(|trace| trace.subject.value(x)))
             && values.len() <= SERIES_MAX
             && NumericAxis::of_labels(x.name(), &values).is_none()
         {
-            of_lines = vec![x];
+            line_dimensions = vec![x];
         }
-        if others.is_empty() {
+        if other_dimensions.is_empty() {
             axes.extend((figure.y.len()..content.y.len()).map(|y| vec![y]));
         }
 
-        let mut of_panels = others.len();
+        let mut panel_dimension_count = other_dimensions.len();
         // Dots can have labels, so they get only as many panels as those need.
         if matches!(figure.x, Abscissa::Number(_)) {
-            of_panels = 0;
-            let mut room = LABELLED_DOTS_MAX;
-            while of_panels < others.len() && room < content.traces.len() {
-                room *= count(others[of_panels]);
-                of_panels += 1;
+            panel_dimension_count = 0;
+            let mut capacity = LABELLED_DOTS_MAX;
+            while panel_dimension_count < other_dimensions.len() && capacity < content.traces.len() {
+                capacity *= count(other_dimensions[panel_dimension_count]);
+                panel_dimension_count += 1;
             }
         }
-        Arrangement { content, x: &figure.x, styles, axes, of_lines, others, of_panels }
+        Arrangement {
+            content,
+            x: &figure.x,
+            styles,
+            axes,
+            of_lines: line_dimensions,
+            others: other_dimensions,
+            of_panels: panel_dimension_count,
+        }
     }
 
     fn panel_dimensions(&self) -> &[&'a Dimension] {
@@ -105,10 +115,11 @@ impl<'a> Arrangement<'a> {
     }
 
     fn cells(&self) -> Vec<Cell<'a>> {
-        let (of_rows, of_columns) = self.panel_dimensions().split_at(self.panel_dimensions().len().saturating_sub(1));
+        let (row_dimensions, column_dimensions) =
+            self.panel_dimensions().split_at(self.panel_dimensions().len().saturating_sub(1));
         let mut cells: Vec<Cell> = Vec::new();
         for trace in &self.content.traces {
-            let [row, column] = [of_rows, of_columns]
+            let [row, column] = [row_dimensions, column_dimensions]
                 .map(|dimensions| trace.subject.label(|dimension| dimensions.contains(&dimension)));
             let Some(axis) = self.axes.iter().position(|axis| axis.contains(&trace.y)) else { continue };
             match cells.iter_mut().rfind(|cell| (&cell.row, &cell.column, cell.axis) == (&row, &column, axis)) {
@@ -119,21 +130,21 @@ impl<'a> Arrangement<'a> {
         cells
     }
 
-    /// The metrics of a trace's panel, if there are several and each has its own line.
+    /// Returns the metrics in a trace's panel, if there are several and each has its own line.
     fn metrics_beside(&self, trace: &Trace) -> Option<&Vec<usize>> {
         self.axes.iter().find(|axis| axis.len() > 1 && axis.contains(&trace.y) && *self.x != Abscissa::Numbers)
     }
 
     fn line_name(&self, trace: &Trace) -> String {
-        let number =
+        let metric =
             self.metrics_beside(trace).map(|_| super::label_along(self.x, self.content.y[trace.y].line_label()));
         let values =
             Some(trace.subject.label(|dimension| self.of_lines.contains(&dimension))).filter(|label| !label.is_empty());
-        let mut parts: Vec<_> = number.into_iter().chain(values).collect();
+        let mut parts: Vec<_> = metric.into_iter().chain(values).collect();
         // A legend truncates long names, so the part that distinguishes the lines goes first.
         let is_long =
             |y: &usize| super::label_along(self.x, self.content.y[*y].line_label()).chars().count() > LONG_LABEL;
-        if self.metrics_beside(trace).is_some_and(|all| all.iter().any(is_long)) {
+        if self.metrics_beside(trace).is_some_and(|metrics| metrics.iter().any(is_long)) {
             parts.reverse();
         }
         parts.join(", ")
@@ -150,16 +161,16 @@ impl<'a> Arrangement<'a> {
             .of_metric(metric.unwrap_or(0), &values.iter().map(|(key, value)| (&key[..], *value)).collect::<Vec<_>>())
     }
 
-    /// The axis along which the marks of one metric against another are joined, if only one is left and it is numeric.
-    /// Its values come in ascending order.
+    /// Returns the axis along which a scatter plot's points are connected, with its values in ascending order. It must
+    /// be numeric and the only dimension left.
     fn along(&self) -> Option<(&'a Dimension, Vec<String>)> {
         let ([dimension @ Dimension::Axis(name)], [_]) = (&self.others[self.of_panels..], &self.axes[..]) else {
             return None;
         };
         let mut values = distinct(self.content.traces.iter().map(|trace| trace.subject.value(dimension)));
         let axis = NumericAxis::of_labels(name, &values)?;
-        let place = |value: &str| axis.position_of_label(value).unwrap_or(f64::INFINITY);
-        values.sort_by(|left, other| place(left).total_cmp(&place(other)));
+        let position = |value: &str| axis.position_of_label(value).unwrap_or(f64::INFINITY);
+        values.sort_by(|left, other| position(left).total_cmp(&position(other)));
         Some((*dimension, values))
     }
 
@@ -187,7 +198,7 @@ impl<'a> Arrangement<'a> {
         lines
     }
 
-    /// The points of a trace, labelled with the dimensions that neither its line nor its panel names.
+    /// Returns a trace's points, labelled with the dimensions that neither its line nor its panel names.
     fn labelled_points(&self, trace: &Trace) -> Vec<Point> {
         let mut points = trace.points.clone();
         if self.panel_dimensions().len() < self.others.len() {
@@ -201,50 +212,51 @@ impl<'a> Arrangement<'a> {
 
     /// Builds a vertical axis, whose scale all its panels share.
     fn y_axis(&self, axis: usize) -> Axis {
-        let numbers: Vec<_> = self.axes[axis].iter().map(|y| &self.content.y[*y]).collect();
+        let metrics: Vec<_> = self.axes[axis].iter().map(|y| &self.content.y[*y]).collect();
         let traces = self.content.traces.iter().filter(|trace| self.axes[axis].contains(&trace.y));
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
         if let Abscissa::Values { is_tail } = *self.x {
-            let whose = if self.axes.len() > 1 { format!("{}: share", shared_label(&numbers)) } else { "Share".into() };
-            let (label, scale, least) = if is_tail {
-                (whose + " above the value", Scale::Log, None)
+            let prefix =
+                if self.axes.len() > 1 { format!("{}: share", shared_label(&metrics)) } else { "Share".into() };
+            let (label, scale, min) = if is_tail {
+                (prefix + " above the value", Scale::Log, None)
             } else {
-                (whose + " at or below the value", Scale::Linear, Some(0.0))
+                (prefix + " at or below the value", Scale::Linear, Some(0.0))
             };
-            return Axis { label, scale, form: Form::Percent, least, most: Some(1.0) };
+            return Axis { label, scale, form: Form::Percent, least: min, most: Some(1.0) };
         }
 
         // The length of a bar shows its value only on a linear axis.
-        let may_be_log = (numbers[0].unit() == Unit::Ms || self.content.baseline.is_some())
+        let may_be_log = (metrics[0].unit() == Unit::Ms || self.content.baseline.is_some())
             && self.content.style != SeriesStyle::Bars;
         let scale = if may_be_log { scale_of(points.clone().map(|point| point.y)) } else { Scale::Linear };
         let ends = points
             .flat_map(|point| point.y_interval.into_iter().flat_map(<[f64; 2]>::from).chain([point.y]))
             .filter(|end| end.is_finite());
         let lowest = ends.clone().fold(1.0, f64::min);
-        let least = ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min);
-        let most = ends.fold(0.0, f64::max);
-        let mut axis = Axis { label: super::label_along(self.x, shared_label(&numbers)), scale, ..numbers[0].axis() };
+        let min_positive = ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min);
+        let max = ends.fold(0.0, f64::max);
+        let mut axis = Axis { label: super::label_along(self.x, shared_label(&metrics)), scale, ..metrics[0].axis() };
         if let Some(baseline) = &self.content.baseline {
-            let label = match numbers[..] {
+            let label = match metrics[..] {
                 [only] => only.label(),
-                _ if numbers.iter().all(|number| number.column.contains(".latency")) => "Latency".into(),
+                _ if metrics.iter().all(|metric| metric.column.contains(".latency")) => "Latency".into(),
                 _ => "Value".into(),
             };
             axis.label = format!("{label}{RELATIVE}{baseline}");
             axis.form = Form::Plain;
         }
 
-        let is_stacked = !self.panel_dimensions().is_empty() && most > 0.0;
+        let is_stacked = !self.panel_dimensions().is_empty() && max > 0.0;
         (axis.least, axis.most) = match (&axis.scale, axis.form) {
-            (Scale::Log, _) if is_stacked => (Some(least / 1.3), Some(most * 1.3)),
+            (Scale::Log, _) if is_stacked => (Some(min_positive / 1.3), Some(max * 1.3)),
             (Scale::Log, _) => (None, None),
             // The axis of a high success rate need not begin at 0, since its last percent matters most.
-            (_, Form::Percent) if most > 0.9 && self.content.style != SeriesStyle::Bars => {
-                let begins_at_zero = is_stacked || least == 1.0 || lowest < 0.5;
-                (begins_at_zero.then_some(0.0), Some(most.max(1.0)))
+            (_, Form::Percent) if max > 0.9 && self.content.style != SeriesStyle::Bars => {
+                let begins_at_zero = is_stacked || min_positive == 1.0 || lowest < 0.5;
+                (begins_at_zero.then_some(0.0), Some(max.max(1.0)))
             }
-            _ if is_stacked => (Some(0.0), Some(most * 1.05)),
+            _ if is_stacked => (Some(0.0), Some(max * 1.05)),
             _ => (Some(0.0), None),
         };
         axis
@@ -257,7 +269,7 @@ impl Cell<'_> {
     }
 }
 
-/// A line at 1 across the names of the horizontal axis, if the points are ratios.
+/// Returns a line at 1 across a categorical x-axis, if the points are ratios.
 fn level_of_baseline(content: &Content) -> Option<Series> {
     const BLACK: usize = 6;
     let (Scale::Names(names), Some(_)) = (&content.x.scale, &content.baseline) else { return None };
@@ -265,7 +277,7 @@ fn level_of_baseline(content: &Content) -> Option<Series> {
     Some(series("", BLACK, SeriesStyle::Dashed, ends.into()))
 }
 
-/// The faults that all these traces have in common. Adds a note if some traces have further faults.
+/// Returns the faults common to all `traces`. Adds a note if some have other faults.
 fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut Vec<String>) -> Vec<Shade> {
     const NOTE: &str = "Faults that differ between the settings are not shaded.";
     let mut common = traces.clone().next().map_or(Vec::new(), |first| first.shades.clone());
@@ -280,13 +292,13 @@ fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut V
     common
 }
 
-/// A key for each of the named lines that is drawn, and one for the faults.
+/// Returns a legend entry for each named line that is drawn, and one for the faults.
 fn legend(rows: &[PanelRow], names: &[String]) -> Vec<LegendEntry> {
     let panels = || rows.iter().flat_map(|row| &row.panels);
     let faults = distinct(panels().flat_map(|panel| &panel.shades).map(|shade| shade.label.as_str()));
-    let drawn = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
-    let keys = names.iter().filter_map(|name| Some(LegendSymbol::Series(drawn(name)?.style).with_label(name)));
-    keys.chain([LegendSymbol::Shade.with_label(listed(&faults))]).collect()
+    let find_line = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
+    let entries = names.iter().filter_map(|name| Some(LegendSymbol::Series(find_line(name)?.style).with_label(name)));
+    entries.chain([LegendSymbol::Shade.with_label(listed(&faults))]).collect()
 }
 
 pub(super) fn drawing(
@@ -297,18 +309,20 @@ pub(super) fn drawing(
     layout: Layout,
 ) -> Drawing {
     let arrangement = Arrangement::new(figure, &content, styles);
-    let along = if layout == Layout::Any { arrangement.along() } else { None };
-    let layout = if along.is_some() { Layout::Joined } else { layout };
+    let curve_axis = if layout == Layout::Any { arrangement.along() } else { None };
+    let layout = if curve_axis.is_some() { Layout::Joined } else { layout };
     let mut cells = arrangement.cells();
     let mut notes = content.notes.clone();
     let x = content.x.clone();
     let names: Vec<_> = cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)).collect();
     let mut names = distinct(names.iter().map(String::as_str));
-    notes.extend(along.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))));
+    notes.extend(
+        curve_axis.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))),
+    );
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
 
-    let (stroke, naming) = if layout == Layout::Joined {
+    let (line_kind, label_placement) = if layout == Layout::Joined {
         (LineKind::ConnectedMarkers, LabelPlacement::End)
     } else {
         (LineKind::Series, LabelPlacement::Legend)
@@ -318,12 +332,12 @@ pub(super) fn drawing(
             && cells.len() > 2
             && arrangement.axes.len() == 1
             && content.style == SeriesStyle::Line;
-    let most = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
+    let max_panels = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
     notes.extend(
-        not_drawn_note(&cells.iter().map(Cell::title).collect::<Vec<_>>(), most)
+        not_drawn_note(&cells.iter().map(Cell::title).collect::<Vec<_>>(), max_panels)
             .map(|note| note + " --where chooses them."),
     );
-    cells.truncate(most);
+    cells.truncate(max_panels);
     if !is_grid {
         let panels = cells.iter().map(|cell| Panel {
             title: cell.title(),
@@ -341,7 +355,7 @@ pub(super) fn drawing(
             let lines = arrangement.lines(cell, &names).into_iter().map(|series| Line {
                 name: series.name,
                 style: series.color,
-                kind: stroke,
+                kind: line_kind,
                 dots: series.points.into_iter().map(Dot::from).collect(),
             });
             let shades = shades(cell.traces.iter().copied(), &mut notes);
@@ -349,7 +363,7 @@ pub(super) fn drawing(
         }
         rows.push(PanelRow { title: row[0].row.clone(), panels });
     }
-    let legend = if naming == LabelPlacement::Legend { legend(&rows, &names) } else { Vec::new() };
+    let legend = if label_placement == LabelPlacement::Legend { legend(&rows, &names) } else { Vec::new() };
     Drawing::Facets(Facets {
         name,
         title,
@@ -358,19 +372,19 @@ pub(super) fn drawing(
         y: arrangement.y_axis(0),
         rows,
         zero_bands: Vec::new(),
-        label_placement: naming,
+        label_placement,
         legend,
         notes,
     })
 }
 
-/// Groups the numbers of a figure by vertical axis: those of one unit share it, as far as the colours suffice.
-fn shared_axes(figure: &CustomFigure, content: &Content, lines_per_number: usize) -> Vec<Vec<usize>> {
+/// Groups a figure's metrics by vertical axis. Those with the same unit share one while there are enough colours.
+fn shared_axes(figure: &CustomFigure, content: &Content, lines_per_metric: usize) -> Vec<Vec<usize>> {
     let mut axes = Vec::<Vec<usize>>::new();
     for y in 0..figure.y.len() {
         let shared = axes.iter_mut().find(|axis| {
             let has_same_unit = content.baseline.is_some() || content.y[axis[0]].unit() == content.y[y].unit();
-            let has_room = figure.x == Abscissa::Numbers || (axis.len() + 1) * lines_per_number <= SERIES_MAX;
+            let has_room = figure.x == Abscissa::Numbers || (axis.len() + 1) * lines_per_metric <= SERIES_MAX;
             has_same_unit && has_room
         });
         match shared {

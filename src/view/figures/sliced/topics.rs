@@ -1,4 +1,4 @@
-//! Figures of a topic: the numbers that its name stands for, and a table of bars that has them all.
+//! Builds topic figures: selects a topic's metrics and shows them in a scorecard.
 
 use super::Subject;
 use super::values::Values;
@@ -18,7 +18,7 @@ use crate::view::figures::scorecard::ROWS_MAX;
 use crate::view::figures::settings::Settings;
 use crate::view::place::{hidden_zeros, narrow_words};
 
-/// Keeps those numbers of each topic that the results have, and that are news. Returns the columns of all that they have.
+/// Keeps only each topic's available and informative metrics. Returns the columns of all available ones.
 pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<Vec<StoredColumn>, Unanswered> {
     let mut columns = Vec::new();
     let mut idle = Vec::new();
@@ -37,9 +37,9 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
         let (indices, mut stored): (Vec<usize>, Vec<StoredColumn>) = successes(attempts)?.into_iter().unzip();
         hide_idle(&mut stored);
 
-        let shown = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
-        let shown: Vec<_> = shown.map(|(index, _)| index).collect();
-        idle.extend(range.filter(|index| !shown.contains(index)));
+        let visible = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
+        let visible: Vec<_> = visible.map(|(index, _)| index).collect();
+        idle.extend(range.filter(|index| !visible.contains(index)));
         columns.extend(stored);
     }
     for index in idle.into_iter().rev() {
@@ -48,15 +48,15 @@ pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<
     Ok(columns)
 }
 
-/// The topic, if the options name one and leave the form of its figure open.
+/// Returns the topic if the options name exactly one and do not specify the figure's layout.
 pub(super) fn sole_topic(options: &FigureOptions) -> Option<Topic> {
     let [y] = &options.y[..] else { return None };
     let has_kind = !matches!(options.kind(), Ok(Kind::Marks));
-    let has_form = options.x.is_some() || options.by.is_some() || has_kind || !options.baseline.is_empty();
-    if has_form { None } else { topic_in(y).map(|(topic, _)| topic) }
+    let has_layout = options.x.is_some() || options.by.is_some() || has_kind || !options.baseline.is_empty();
+    if has_layout { None } else { topic_in(y).map(|(topic, _)| topic) }
 }
 
-/// A row for each setting and a column for each number, since the numbers have no common unit or scale.
+/// Builds a scorecard with one row per setting and one column per metric, since the metrics share no unit or scale.
 pub(super) fn card(
     topic: Topic,
     numbers: &Numbers,
@@ -70,8 +70,8 @@ pub(super) fn card(
     let mut rows = settings.map_or_else(|| vec![ScorecardRow::default()], empty_rows);
 
     let mut columns = Vec::new();
-    for (number, cells) in figure.y.iter().zip(&values.absolute) {
-        let metric = number.metric().expect("a topic has only metrics");
+    for (quantity, cells) in figure.y.iter().zip(&values.absolute) {
+        let metric = quantity.metric().expect("a topic has only metrics");
         let bars: Vec<Bar> = cells.iter().take(ROWS_MAX).map(|cell| metric_bar(cell, metric.unit())).collect();
         columns.push(Column {
             title: topic.heading(metric).map_or_else(|| metric.label(), String::from),
@@ -106,7 +106,7 @@ fn empty_rows(settings: &Settings) -> Vec<ScorecardRow> {
     rows.collect()
 }
 
-/// It has room for the intervals, unless they would leave the bars less than half.
+/// Returns the value of a full-length bar. It covers the intervals, unless that would leave the bars less than half.
 fn full_bar(bars: &[Bar]) -> Option<f64> {
     let greatest = bars.iter().filter_map(|bar| bar.value).filter(|value| value.is_finite()).reduce(f64::max)?;
     let furthest = bars.iter().filter_map(|bar| bar.interval).map(|(_, high)| high).fold(greatest, f64::max);
@@ -114,14 +114,14 @@ fn full_bar(bars: &[Bar]) -> Option<f64> {
 }
 
 fn title(topic: Topic, narrow: &Narrow, settings: Option<&Settings>) -> String {
-    let mut words = vec![topic.title().to_string()];
-    words.extend(narrow_words(narrow));
+    let mut parts = vec![topic.title().to_string()];
+    parts.extend(narrow_words(narrow));
     if let Some(settings) = settings
         && settings.list.len() > 1
     {
-        words.push(format!("by {}", settings.varied()));
+        parts.push(format!("by {}", settings.varied()));
     }
-    words.join(" ")
+    parts.join(" ")
 }
 
 fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
@@ -156,10 +156,10 @@ fn notes(numbers: &Numbers, settings: Option<&Settings>, stored: &[StoredColumn]
         notes.push(format!("Zero, so not drawn: {}.", listed(&zeros)));
     }
     for column in stored {
-        if let (Some(query), Some(later)) = (column.query(), column.in_settle) {
+        if let (Some(query), Some(settle_value)) = (column.query(), column.in_settle) {
             notes.push(format!(
                 "After the load, and not counted: up to {} more {}.",
-                compact_number(later),
+                compact_number(settle_value),
                 query.metric.label()
             ));
         }

@@ -1,4 +1,4 @@
-//! The numbers of a custom figure for each of its subjects, with what a reader must know about them.
+//! Computes a custom figure's values for each subject, and the notes that qualify them.
 
 use std::collections::BTreeMap;
 
@@ -15,52 +15,52 @@ use crate::view::figures::settings::Settings;
 use crate::view::place::settle_note;
 
 pub(super) struct Values {
-    /// For each number of the figure, its value for each subject.
+    /// The values, indexed by metric and then by subject.
     pub absolute: Vec<Vec<Cell>>,
-    /// With a baseline: its label, and the ratios of the numbers in `y`.
+    /// The baseline's label and the ratios of the metrics in `y`, if there is a baseline.
     pub relative: Option<(String, Vec<Vec<Cell>>)>,
-    /// What the values and their intervals are.
+    /// A description of the values and their intervals.
     pub statistic: String,
     pub notes: Vec<String>,
     /// The notes that are also printed when the figure is written.
     pub warnings: Vec<String>,
-    /// The notes on values that have no end.
+    /// The notes on unfinished values.
     pub open_ended: Vec<String>,
 }
 
-/// Whether a number is named as a column of all runs together.
-pub(super) fn is_total(number: &Plotted) -> bool {
-    number.column.starts_with("harms.") || number.column.starts_with(POOLED)
+/// Returns whether a metric is named as a column that is pooled over all runs.
+pub(super) fn is_total(metric: &Plotted) -> bool {
+    metric.column.starts_with("harms.") || metric.column.starts_with(POOLED)
 }
 
-/// The value of a number for each subject.
 fn of_subjects(
-    number: &Plotted,
+    metric: &Plotted,
     subjects: &[Subject],
     cells: &BTreeMap<&Query, Vec<Cell>>,
     numbers: &Numbers,
 ) -> Vec<Cell> {
-    let value = |subject: &Subject| match (number.within(subject.split), &number.source) {
+    let value = |subject: &Subject| match (metric.within(subject.split), &metric.source) {
         (Some(query), Source::Failures(_)) => cells[&query][subject.setting].complement(),
         (Some(query), _) => cells[&query][subject.setting],
-        (None, _) => numbers.cell_in(&number.column, number.narrow.window.as_deref().unwrap_or("all"), subject.setting),
+        (None, _) => numbers.cell_in(&metric.column, metric.narrow.window.as_deref().unwrap_or("all"), subject.setting),
     };
     subjects.iter().map(value).collect()
 }
 
-fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
-    let marks: Vec<_> = subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)).collect();
-    let first = subjects.first().and_then(|subject| number.within(subject.split));
+fn notes(metric: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
+    let points: Vec<_> =
+        subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)).collect();
+    let first = subjects.first().and_then(|subject| metric.within(subject.split));
     let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
-    let of_settle = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
-    super::notes::of_marks(number, &marks).into_iter().chain(of_settle).collect()
+    let settle_remark = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
+    super::notes::of_marks(metric, &points).into_iter().chain(settle_remark).collect()
 }
 
-fn open_ended_note(number: &Plotted, subjects: &[Subject], values: &[Cell]) -> Option<String> {
+fn open_ended_note(metric: &Plotted, subjects: &[Subject], values: &[Cell]) -> Option<String> {
     let unfinished = subjects.iter().zip(values).filter(|(_, cell)| cell.value == Err(Gap::Never));
-    let marks: Vec<_> = unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)).collect();
-    // The first note on a mark without a value says why it has none.
-    super::notes::of_marks(number, &marks).into_iter().next()
+    let points: Vec<_> = unfinished.map(|(subject, cell)| (subject.label(|_| true), *cell)).collect();
+    // The first note on a point without a value gives the reason.
+    super::notes::of_marks(metric, &points).into_iter().next()
 }
 
 impl Values {
@@ -72,40 +72,45 @@ impl Values {
     ) -> Result<Values, Unanswered> {
         let slices = numbers.slices(&figure.queries())?;
         let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
-        let all: Vec<_> =
-            figure.numbers().map(|number| (number, of_subjects(number, subjects, &cells, numbers))).collect();
+        let cells_by_metric: Vec<_> =
+            figure.numbers().map(|metric| (metric, of_subjects(metric, subjects, &cells, numbers))).collect();
         let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
-        if let Some((number, _)) =
-            all.iter().find(|(number, values)| number.is_pooled() && values.iter().any(is_median))
+        if let Some((metric, _)) =
+            cells_by_metric.iter().find(|(metric, values)| metric.is_pooled() && values.iter().any(is_median))
         {
-            let error = InputError::new(format!("`{number}` is asked for, but its numbers are medians of the runs"));
+            let error = InputError::new(format!("`{metric}` is asked for, but its numbers are medians of the runs"));
             return Err(error.hint("leave out `pooled.`").into());
         }
 
-        let mut statistic =
-            settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(&all, settings));
+        let mut statistic = settings
+            .filter(|settings| settings.seeds.1 > 1)
+            .map_or(String::new(), |settings| statistic(&cells_by_metric, settings));
         let mut notes: Vec<_> =
-            all.iter().flat_map(|(number, values)| notes(number, subjects, values, &slices)).collect();
+            cells_by_metric.iter().flat_map(|(metric, values)| notes(metric, subjects, values, &slices)).collect();
         let mut relative = None;
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
-            let ratios = figure.y.iter().map(|number| baseline.ratios(number, subjects, &slices, &cells, &mut notes));
+            let ratios = figure.y.iter().map(|metric| baseline.ratios(metric, subjects, &slices, &cells, &mut notes));
             let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
-            // Only a table has the numbers themselves beside their ratios, and only the ratios are drawn of a number on y.
-            let has_both = figure.kind == Kind::Table || all.len() > ratios.len();
+            // Absolute values appear beside ratios only in a table, or for a metric that is not in `y`.
+            let has_both = figure.kind == Kind::Table || cells_by_metric.len() > ratios.len();
             statistic =
                 format!("{} {}", if has_both { &statistic } else { "" }, baseline.description(&ratios)).trim().into();
             relative = Some((baseline.label, ratios));
         }
         let notes = distinct(notes.iter().map(String::as_str));
-        // Whoever takes only the data must learn of a value that is withheld although runs have one.
+        // Users who export only the data must be warned of a value that is withheld although runs have one.
         let is_withheld = |slice: &Slice| slice.withholds(&cells[&slice.query]);
         let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
         let notes =
-            [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &all, settings))].concat();
+            [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &cells_by_metric, settings))]
+                .concat();
         Ok(Values {
-            open_ended: all.iter().filter_map(|(number, values)| open_ended_note(number, subjects, values)).collect(),
-            absolute: all.into_iter().map(|(_, values)| values).collect(),
+            open_ended: cells_by_metric
+                .iter()
+                .filter_map(|(metric, values)| open_ended_note(metric, subjects, values))
+                .collect(),
+            absolute: cells_by_metric.into_iter().map(|(_, values)| values).collect(),
             relative,
             statistic,
             notes,
@@ -113,22 +118,22 @@ impl Values {
         })
     }
 
-    /// What is drawn of the number with this index in `y`.
+    /// Returns the plotted values of the metric at index `y`: its ratios if there is a baseline.
     pub fn drawn(&self, y: usize) -> &[Cell] {
         self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
     }
 }
 
-/// Describes the statistic behind the points and intervals, separately for each number if they differ.
-fn statistic(all: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
+/// Describes the statistic behind the points and intervals, per metric if they differ.
+fn statistic(cells_by_metric: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (number, cells) in all {
-        kinds.entry(settings.description(cells)).or_default().push(number.to_string());
+    for (metric, cells) in cells_by_metric {
+        kinds.entry(settings.description(cells)).or_default().push(metric.to_string());
     }
     let mut kinds = Vec::from_iter(kinds);
-    // A table may have a dozen numbers, most of them of one kind.
-    let usual = (0..kinds.len()).max_by_key(|at| kinds[*at].1.len()).filter(|at| kinds[*at].1.len() > 2);
-    let usual = usual.map(|at| (kinds.remove(at).0, vec!["All others".into()]));
+    // A table may have a dozen metrics, most of them of one kind.
+    let usual = (0..kinds.len()).max_by_key(|index| kinds[*index].1.len()).filter(|index| kinds[*index].1.len() > 2);
+    let usual = usual.map(|index| (kinds.remove(index).0, vec!["All others".into()]));
     kinds.extend(usual);
     let sentence = |(text, names): &(String, Vec<String>)| match kinds.len() {
         1 => text.clone(),

@@ -1,4 +1,4 @@
-//! Tells the two zeros of a harm apart in a custom figure: none seen, and never.
+//! Distinguishes a harm's two kinds of zero in a custom figure: unobserved and guaranteed.
 
 use super::Subject;
 use crate::check::expectation::Narrow;
@@ -12,39 +12,40 @@ use crate::view::figures::common::{distinct, listed};
 use crate::view::figures::harms::{assumptions, kind_of};
 use crate::view::figures::settings::Settings;
 
-/// The notes on the zeros among the numbers of a figure, which has a cell of each for each subject.
+/// Returns the notes on a figure's zeros. `cells_by_metric` has one cell per subject for each metric.
 pub(super) fn notes(
     figure: &CustomFigure,
     subjects: &[Subject],
-    all: &[(&Plotted, Vec<Cell>)],
+    cells_by_metric: &[(&Plotted, Vec<Cell>)],
     settings: &Settings,
 ) -> Vec<String> {
-    let cells = || all.iter().flat_map(|(_, cells)| subjects.iter().zip(cells));
+    let cells = || cells_by_metric.iter().flat_map(|(_, cells)| subjects.iter().zip(cells));
     let guaranteed = cells().filter(|(_, cell)| cell.zero() == Some(Zero::Guaranteed));
     let guaranteed: Vec<_> = guaranteed.map(|(subject, _)| subject.label(|_| true)).collect();
     let limit = limit_of_zeros(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
-    // Marks and bars of both kinds look alike.
-    let which = if limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, Kind::Marks | Kind::Bars) {
-        Some(format!("The zero is guaranteed with {}.", listed(&distinct(guaranteed.iter().map(String::as_str)))))
-    } else {
-        None
-    };
-    let kinds: Vec<_> = all.iter().filter_map(|(number, _)| kind_of(&number.column)).collect();
-    let never = guaranteed.first().map(|_| assumptions(&Vec::from_iter(&settings.list), &kinds));
-    [limit, which, never].into_iter().flatten().collect()
+    // Markers and bars look the same for both kinds.
+    let guaranteed_note =
+        if limit.is_some() && !guaranteed.is_empty() && matches!(figure.kind, Kind::Marks | Kind::Bars) {
+            Some(format!("The zero is guaranteed with {}.", listed(&distinct(guaranteed.iter().map(String::as_str)))))
+        } else {
+            None
+        };
+    let kinds: Vec<_> = cells_by_metric.iter().filter_map(|(metric, _)| kind_of(&metric.column)).collect();
+    let assumptions_note = guaranteed.first().map(|_| assumptions(&Vec::from_iter(&settings.list), &kinds));
+    [limit, guaranteed_note, assumptions_note].into_iter().flatten().collect()
 }
 
-/// Puts the joined marks of a zero onto strips below the axis, as in the standard curves.
+/// Moves connected markers with a zero value to bands below the axis, as in the standard curves.
 pub(super) fn shelve(drawing: &mut Drawing, figure: &CustomFigure, settings: &Settings) {
     let (Drawing::Facets(facets), [y]) = (drawing, &figure.y[..]) else { return };
-    let is_of_whole_runs = figure.x != Abscissa::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();
+    let covers_whole_runs = figure.x != Abscissa::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();
     let Some(kind) = kind_of(&y.column) else { return };
-    if !is_of_whole_runs || facets.label_placement != LabelPlacement::End {
+    if !covers_whole_runs || facets.label_placement != LabelPlacement::End {
         return;
     }
     for dot in facets.panels_mut().flat_map(|panel| &mut panel.lines).flat_map(|line| &mut line.dots) {
         dot.zero_band =
-            dot.point.setting.and_then(|at| settings.numbered(at as usize)?.harm_cell(kind)?.zero()).map(shelf);
+            dot.point.setting.and_then(|number| settings.numbered(number as usize)?.harm_cell(kind)?.zero()).map(shelf);
     }
     facets.zero_bands = ZERO_LABELS.map(String::from).into();
 }

@@ -1,4 +1,4 @@
-//! The answer of a sweep: the verdict, the measurements behind it, and the other settings.
+//! Renders a sweep's recommendation: the verdict, the measurements behind it, and the other settings.
 
 use std::fmt::Write;
 
@@ -13,7 +13,7 @@ use crate::measure::metrics::Unit;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::form::labels::shown_fit;
 
-/// The colour and the sign of a verdict.
+/// Returns the colour and symbol for a verdict.
 pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
     match fit {
         Fit::Meets => (GREEN, "✓"),
@@ -22,11 +22,11 @@ pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
     }
 }
 
-/// `reservation` follows the answer of a choice.
+/// Writes the recommendation. `reservation` is appended to it for results of `choose`.
 pub(super) fn statement(out: &mut String, answer: &Answer, reservation: Option<&str>, width: usize) {
-    let (color, mark) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
-    let begins = if reservation.is_some() { format!("{color}{mark}{RESET} ") } else { "  ".into() };
-    paragraph(out, &begins, 2, &format!("{}{}", answer.statement, reservation.unwrap_or("")), width, BOLD);
+    let (color, symbol) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
+    let prefix = if reservation.is_some() { format!("{color}{symbol}{RESET} ") } else { "  ".into() };
+    paragraph(out, &prefix, 2, &format!("{}{}", answer.statement, reservation.unwrap_or("")), width, BOLD);
 }
 
 /// Writes the bounds, with the measurements of the recommended setting if there is one.
@@ -68,27 +68,27 @@ pub(super) fn others(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
+    let first_settings: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
     let lists_all = is_choice || verbosity == Verbosity::Details;
-    let listed: Vec<&SettingFit> = if has_several_cases(sweep) {
-        answer.settings.iter().filter(|fit| firsts.binary_search(&fit.setting).is_ok()).collect()
+    let visible: Vec<&SettingFit> = if has_several_cases(sweep) {
+        answer.settings.iter().filter(|fit| first_settings.binary_search(&fit.setting).is_ok()).collect()
     } else if lists_all {
         answer.settings.iter().collect()
     } else {
-        // The table of a sweep shows the verdicts, but cannot explain why a verdict is missing.
+        // The sweep's table shows the verdicts, but cannot explain why one is missing.
         answer.with(Fit::Undecided).filter(|setting| has_gap(setting)).take(1).collect()
     };
     if is_choice && !sweep.chooses_its_seeds {
-        let judged: Vec<SettingFit> = listed.iter().map(|setting| as_in_table(sweep, setting)).collect();
-        settings(out, &judged.iter().collect::<Vec<_>>(), verbosity, width);
+        let with_verdicts: Vec<SettingFit> = visible.iter().map(|setting| as_in_table(sweep, setting)).collect();
+        settings(out, &with_verdicts.iter().collect::<Vec<_>>(), verbosity, width);
     } else {
-        settings(out, &listed, verbosity, width);
+        settings(out, &visible, verbosity, width);
     }
 
     if lists_all {
         let mut notes = Vec::new();
         if !answer.order.is_empty() {
-            notes.push(format!("{} by {}", pluralize(listed.len(), "setting"), answer.order));
+            notes.push(format!("{} by {}", pluralize(visible.len(), "setting"), answer.order));
         }
         notes.extend_from_slice(&answer.notes);
         if sweep.chooses_its_seeds
@@ -104,69 +104,73 @@ pub(super) fn others(
         }
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
-    if !listed.is_empty() {
+    if !visible.is_empty() {
         out.push('\n');
     }
 }
 
-/// Gives a setting of a stored sweep the verdict that the sweep's own table has.
+/// Returns a setting of a stored sweep with the verdict shown in the sweep's own table.
 fn as_in_table(sweep: &SummaryOfSweep, setting: &SettingFit) -> SettingFit {
-    let mut shown = SettingFit { fit: shown_fit(sweep, setting), ..setting.clone() };
-    if shown.fit == Fit::Fails && setting.fit == Fit::Undecided {
+    let mut adjusted = SettingFit { fit: shown_fit(sweep, setting), ..setting.clone() };
+    if adjusted.fit == Fit::Fails && setting.fit == Fit::Undecided {
         let bounds = sweep.answer.iter().flat_map(|answer| &answer.bounds).zip(&setting.bounds);
         if let Some((bound, fit)) = bounds.max_by_key(|(_, fit)| fit.violated_runs)
             && fit.violated_runs > 0
         {
-            shown.text =
+            adjusted.text =
                 format!("{} is violated in {} of {}", bound.text, fit.violated_runs, pluralize(setting.seeds, "run"));
-            shown.first_reason = None;
+            adjusted.first_reason = None;
         }
     }
-    shown
+    adjusted
 }
 
-/// Whether a bound is undecided for another reason than too few seeds.
+/// Returns whether a bound is undecided for a reason other than too few seeds.
 fn has_gap(setting: &SettingFit) -> bool {
     setting.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty())
 }
 
 /// Writes the recommended setting's value for each bound.
 fn chosen(out: &mut String, answer: &Answer, choice: &SettingFit, width: usize) {
-    let room = answer.bounds.iter().map(|bound| columns(&bound.text)).max().unwrap_or(0).min(width / 2);
+    let label_width = answer.bounds.iter().map(|bound| columns(&bound.text)).max().unwrap_or(0).min(width / 2);
     for (bound, fit) in answer.bounds.iter().zip(&choice.bounds) {
-        let text =
-            bound.text.replace(' ', NO_BREAK_SPACE) + &NO_BREAK_SPACE.repeat(room.saturating_sub(columns(&bound.text)));
+        let text = bound.text.replace(' ', NO_BREAK_SPACE)
+            + &NO_BREAK_SPACE.repeat(label_width.saturating_sub(columns(&bound.text)));
         paragraph_keeping_units(out, "    ", 6, &format!("{text}{NO_BREAK_SPACE} {}", measured(bound, fit)), width);
     }
 }
 
-/// The value of a bound that is met, with its interval.
+/// Formats the value of a bound that is met, with its interval.
 fn measured(bound: &Bound, fit: &BoundFit) -> String {
     let Some((column, limit)) = bound.metric.as_deref().zip(bound.limit) else { return "not violated".into() };
     let unit = Metric::from_column(column).map_or(Unit::Ratio, |metric| metric.unit());
-    let shown = |value: f64| distinct_from_limit(value, limit, unit);
+    let format_value = |value: f64| distinct_from_limit(value, limit, unit);
     match (fit.value, fit.low.zip(fit.high)) {
         (Some(value), Some((low, high))) if low < high => {
-            // A single failure gives an upper end with a dozen nines, which is uninformative.
-            let is_all = unit == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
-            format!("{} {}", shown(value), confidence_interval(value, (low, if is_all { 1.0 } else { high }), &shown))
+            // A single failure gives an upper limit with a dozen nines, which is uninformative.
+            let rounds_to_one = unit == Unit::Fraction && 1.0 - high < (1.0 - value) / 1e3;
+            format!(
+                "{} {}",
+                format_value(value),
+                confidence_interval(value, (low, if rounds_to_one { 1.0 } else { high }), &format_value)
+            )
         }
-        (value, _) => shown(value.unwrap_or(f64::INFINITY)),
+        (value, _) => format_value(value.unwrap_or(f64::INFINITY)),
     }
 }
 
-/// Writes a line for each setting. The short output has only the first few of each verdict, with one reason each.
-fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: usize) {
-    let shown = Fit::ALL.map(|fit| {
-        let most = verbosity.item_limit(if fit == Fit::Fails { 4 } else { 3 });
-        all.iter().filter(|setting| setting.fit == fit).take(most).collect::<Vec<_>>()
+/// Writes one line per setting. The short output has only the first few per verdict, with one reason each.
+fn settings(out: &mut String, fits: &[&SettingFit], verbosity: Verbosity, width: usize) {
+    let visible = Fit::ALL.map(|fit| {
+        let limit = verbosity.item_limit(if fit == Fit::Fails { 4 } else { 3 });
+        fits.iter().filter(|setting| setting.fit == fit).take(limit).collect::<Vec<_>>()
     });
-    let number_width = shown.iter().flatten().map(|fit| fit.setting.to_string().len()).max().unwrap_or(0);
-    let name_width = shown.iter().flatten().map(|fit| columns(&fit.name)).max().unwrap_or(0);
+    let number_width = visible.iter().flatten().map(|fit| fit.setting.to_string().len()).max().unwrap_or(0);
+    let name_width = visible.iter().flatten().map(|fit| columns(&fit.name)).max().unwrap_or(0);
 
-    for (fit, shown) in Fit::ALL.into_iter().zip(shown) {
+    for (fit, visible) in Fit::ALL.into_iter().zip(visible) {
         let (color, sign) = sign(fit);
-        for setting in &shown {
+        for setting in &visible {
             let name = format!("{}{}", setting.name, padding(&setting.name, name_width));
             let label = format!("  {color}{sign}{RESET} {DIM}#{:<number_width$}{RESET} {name}  ", setting.setting);
             let text = match &setting.first_reason {
@@ -175,14 +179,14 @@ fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: 
             };
             labelled_paragraph(out, &label, &text, width);
         }
-        let more = all.iter().filter(|setting| setting.fit == fit).count() - shown.len();
-        if more > 0 {
-            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", pluralize(more, "more setting"));
+        let omitted_count = fits.iter().filter(|setting| setting.fit == fit).count() - visible.len();
+        if omitted_count > 0 {
+            let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", pluralize(omitted_count, "more setting"));
         }
     }
 }
 
-/// Writes a text beside its label, or below a long one.
+/// Writes `text` beside its label, or below it if the label is long.
 fn labelled_paragraph(out: &mut String, label: &str, text: &str, width: usize) {
     let indent = columns(label);
     if text.is_empty() {
@@ -196,42 +200,43 @@ fn labelled_paragraph(out: &mut String, label: &str, text: &str, width: usize) {
 }
 
 /// Writes a paragraph without breaking a line between a number and its unit.
-fn paragraph_keeping_units(out: &mut String, begins: &str, indent: usize, text: &str, width: usize) {
+fn paragraph_keeping_units(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize) {
     let mut lines = String::new();
-    paragraph(&mut lines, begins, indent, &text.replace(" ms", &format!("{NO_BREAK_SPACE}ms")), width, "");
+    paragraph(&mut lines, prefix, indent, &text.replace(" ms", &format!("{NO_BREAK_SPACE}ms")), width, "");
     out.push_str(&lines.replace(NO_BREAK_SPACE, " "));
 }
 
 /// Writes whether the requested precision was reached.
 pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
     let target = exact_with_unit(precision.target, Unit::Fraction);
-    let all = precision.settings.len();
-    let short: Vec<_> = precision.settings.iter().filter(|setting| !setting.reached).collect();
-    let latencies = || short.iter().flat_map(|setting| &setting.latencies);
-    let which = if all == 1 { String::new() } else { format!(" in {} of {all} settings", short.len()) };
+    let total = precision.settings.len();
+    let unreached: Vec<_> = precision.settings.iter().filter(|setting| !setting.reached).collect();
+    let latencies = || unreached.iter().flat_map(|setting| &setting.latencies);
+    let scope = if total == 1 { String::new() } else { format!(" in {} of {total} settings", unreached.len()) };
     let seeds = precision.settings.iter().map(|setting| setting.seeds).min().unwrap_or(0);
     let failed = latencies().find_map(|latency| Some((latency.failed?, latency.metric.trim_end_matches("_ms"))));
     const MORE: &str = "a larger --budget continues from here";
     let text = match (failed, latencies().map(|latency| latency.reach()).reduce(f64::max)) {
-        _ if short.is_empty() => {
+        _ if unreached.is_empty() => {
             let mut latencies = precision.settings.iter().flat_map(|setting| &setting.latencies);
-            let place = if latencies.all(|latency| latency.window == BEFORE) { " before the first fault" } else { "" };
-            format!("the headline latencies{place} are known to within {target}")
+            let window_suffix =
+                if latencies.all(|latency| latency.window == BEFORE) { " before the first fault" } else { "" };
+            format!("the headline latencies{window_suffix} are known to within {target}")
         }
         (Some((failed, metric)), _) => {
-            format!("no precision{which}: {} of the operations failed, so {metric} is no time", precise_percent(failed))
+            format!("no precision{scope}: {} of the operations failed, so {metric} is no time", precise_percent(failed))
         }
-        (None, None) => format!("no precision{which}: too few operations to measure latency"),
+        (None, None) => format!("no precision{scope}: too few operations to measure latency"),
         _ if seeds < FIRST_ANALYSIS => format!("no precision from {seeds} seeds: it takes {FIRST_ANALYSIS}"),
-        (None, Some(f64::INFINITY)) => format!("no precision{which}: failed operations may reach a percentile; {MORE}"),
+        (None, Some(f64::INFINITY)) => format!("no precision{scope}: failed operations may reach a percentile; {MORE}"),
         (None, Some(worst)) => {
             format!(
-                "the budget ended before a precision of {target}{which}: the worst is ±{}; {MORE}",
+                "the budget ended before a precision of {target}{scope}: the worst is ±{}; {MORE}",
                 precise_percent(worst)
             )
         }
     };
-    let (color, sign) = sign(if short.is_empty() { Fit::Meets } else { Fit::Undecided });
+    let (color, sign) = sign(if unreached.is_empty() { Fit::Meets } else { Fit::Undecided });
     paragraph(out, &format!("  {color}{sign}{RESET} "), 4, &text, width, "");
     out.push('\n');
 }

@@ -1,4 +1,4 @@
-//! The table of a sweep over cases, such as drills, in the columns of a terminal.
+//! Renders the table for a sweep over cases, such as drills.
 
 use std::fmt::Write;
 
@@ -48,19 +48,21 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
     }
 
     let widths = column_widths(&rows);
-    let room = room_for_last_column(&rows, width);
-    let mut below = Vec::new();
-    let has_last = columns(&rows[0][7]) <= room;
+    let last_width = room_for_last_column(&rows, width);
+    let mut overflow = Vec::new();
+    let has_last = columns(&rows[0][7]) <= last_width;
     for (row, name) in rows.iter().zip(names) {
         let mut line = String::new();
-        for (at, (cell, room)) in row.iter().zip(widths).enumerate().filter(|(_, (_, room))| *room > 0) {
-            line.push_str(&" ".repeat(GAPS[at]));
-            let blanks = padding(cell, room);
-            let _ = if at < 2 { write!(line, "{cell}{blanks}") } else { write!(line, "{blanks}{cell}") };
+        for (index, (cell, column_width)) in
+            row.iter().zip(widths).enumerate().filter(|(_, (_, column_width))| *column_width > 0)
+        {
+            line.push_str(&" ".repeat(GAPS[index]));
+            let spaces = padding(cell, column_width);
+            let _ = if index < 2 { write!(line, "{cell}{spaces}") } else { write!(line, "{spaces}{cell}") };
         }
-        let fits = has_last && columns(&row[7]) <= room;
+        let fits = has_last && columns(&row[7]) <= last_width;
         if !fits && !name.is_empty() && !row[7].is_empty() {
-            below.push(format!("{name}: {}", row[7]));
+            overflow.push(format!("{name}: {}", row[7]));
         }
         let last = if fits {
             &row[7]
@@ -71,16 +73,16 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
         };
         let _ = writeln!(out, "{}", format!("{line}  {last}").trim_end());
     }
-    if !below.is_empty() {
-        paragraph(out, "  ", 4, &format!("Recovery of {}", below.join("; ")), width, "");
+    if !overflow.is_empty() {
+        paragraph(out, "  ", 4, &format!("Recovery of {}", overflow.join("; ")), width, "");
     }
 }
 
-/// The blanks before each column but the last.
+/// The number of spaces before each column except the last.
 const GAPS: [usize; 7] = [2, 1, 2, 2, 2, 2, 1];
 
 fn column_widths(rows: &[[String; 8]]) -> [usize; 7] {
-    std::array::from_fn(|at| rows.iter().map(|row| columns(&row[at])).max().unwrap_or(0))
+    std::array::from_fn(|index| rows.iter().map(|row| columns(&row[index])).max().unwrap_or(0))
 }
 
 fn room_for_last_column(rows: &[[String; 8]], width: usize) -> usize {

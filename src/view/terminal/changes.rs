@@ -1,4 +1,4 @@
-//! The screen of a comparison: the verdict, the rows that changed, and the commands that repeat the worst runs.
+//! Renders a comparison: the verdict, the changed rows, and the commands that replay the worst runs.
 
 use std::fmt::Write;
 
@@ -17,35 +17,37 @@ const VERDICT_MIN: usize = 20;
 /// Renders a comparison `width` columns wide.
 pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
-    let (color, sign) = match changes.status() {
+    let (color, symbol) = match changes.status() {
         Status::Violated | Status::Failed => (RED, "✗"),
         Status::Inconclusive => (YELLOW, "?"),
         Status::Passed => (GREEN, "✓"),
     };
-    paragraph(&mut out, &format!("{color}{sign}{RESET} "), 2, &escape_control_chars(&answer(changes)), width, BOLD);
+    paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &escape_control_chars(&answer(changes)), width, BOLD);
     paragraph(&mut out, "  ", 2, &heading(changes, verbosity.item_limit(3)), width, "");
-    let (mut shown, quiet) = changed_and_unchanged_rows(changes);
-    let hidden = if shown.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
-    let row_count = shown.len() + quiet.len();
+    let (mut visible, unchanged) = changed_and_unchanged_rows(changes);
+    let omitted_suffix = if visible.len() > ROWS_ON_A_SCREEN { "" } else { ", with no change seen" };
+    let row_count = visible.len() + unchanged.len();
     if row_count <= verbosity.item_limit(ROWS_ON_A_SCREEN) {
-        shown.extend(quiet);
+        visible.extend(unchanged);
     }
-    shown.truncate(verbosity.item_limit(ROWS_ON_A_SCREEN));
-    let header = if !shown.is_empty() { Some((["", "old", "new", ""].map(String::from), "")) } else { None };
-    let rows = shown.iter().map(|row| (cells(row).map(|cell| escape_control_chars(&cell).into()), style(row.verdict)));
+    visible.truncate(verbosity.item_limit(ROWS_ON_A_SCREEN));
+    let header = if !visible.is_empty() { Some((["", "old", "new", ""].map(String::from), "")) } else { None };
+    let rows =
+        visible.iter().map(|row| (cells(row).map(|cell| escape_control_chars(&cell).into()), style(row.verdict)));
     let rows: Vec<([String; 4], &str)> = header.into_iter().chain(rows).collect();
-    let [first, second, third] = [0, 1, 2].map(|at| rows.iter().map(|(row, _)| columns(&row[at])).max().unwrap_or(0));
+    let [name_width, old_width, new_width] =
+        [0, 1, 2].map(|index| rows.iter().map(|(row, _)| columns(&row[index])).max().unwrap_or(0));
     for ([name, old, new, verdict], style) in &rows {
-        let line = format!("  {name:first$}  {old:second$}  {new:third$}  ");
+        let line = format!("  {name:name_width$}  {old:old_width$}  {new:new_width$}  ");
         match columns(&line) {
             _ if verdict.is_empty() => _ = writeln!(out, "{}", line.trim_end()),
             used if used + VERDICT_MIN <= width => paragraph(&mut out, &line, used, verdict, width, style),
             _ => paragraph(&mut out, &format!("{}\n      ", line.trim_end()), 6, verdict, width, style),
         }
     }
-    if let more @ 1.. = row_count - shown.len() {
-        let noun = if shown.is_empty() { "row" } else { "more row" };
-        let _ = writeln!(out, "  {DIM}--details prints {}{hidden}{RESET}", pluralize(more, noun));
+    if let omitted_count @ 1.. = row_count - visible.len() {
+        let noun = if visible.is_empty() { "row" } else { "more row" };
+        let _ = writeln!(out, "  {DIM}--details prints {}{omitted_suffix}{RESET}", pluralize(omitted_count, noun));
     }
     out.push('\n');
     if changes.status() != Status::Violated || verbosity == Verbosity::Details {
@@ -53,10 +55,10 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     }
     super::omissions(&mut out, &changes.left_out, width);
     notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_ON_A_SCREEN)), width);
-    if let more @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_ON_A_SCREEN)) {
-        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(more, "more note"));
+    if let omitted_count @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_ON_A_SCREEN)) {
+        let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", pluralize(omitted_count, "more note"));
     }
-    replays(&shown).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
+    replays(&visible).take(verbosity.item_limit(1)).for_each(|command| _ = writeln!(out, "Repeat: {command}"));
     out.trim_end().to_string() + "\n"
 }
 

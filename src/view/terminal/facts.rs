@@ -1,4 +1,4 @@
-//! The facts of one run below its table of operations, a line each.
+//! Builds the one-line facts below a run's operations table.
 
 use super::{RED, RESET, Verbosity, YELLOW, paragraph};
 use crate::campaign::harms::CheckHarmKind;
@@ -18,16 +18,16 @@ const NOT_RECOVERED: &str = "not yet recovered when the run ended";
 /// Pairs of a label and a text.
 type Facts = Vec<(String, String)>;
 
-/// The short output has only what the clients did, and the mechanisms that had work.
+/// Returns a run's facts. The short output covers only client behaviour and active mechanisms.
 pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     let mut facts = if verbosity == Verbosity::Details { losses(run) } else { Facts::new() };
     for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
-        let share = |level: &LevelName| {
+        let fraction = |level: &LevelName| {
             Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
         };
-        let shares: Vec<String> = LevelName::ALL.iter().filter_map(share).collect();
-        if !shares.is_empty() {
-            facts.push((name.into(), shares.join(", ")));
+        let fractions: Vec<String> = LevelName::ALL.iter().filter_map(fraction).collect();
+        if !fractions.is_empty() {
+            facts.push((name.into(), fractions.join(", ")));
         }
     }
     if let Some(overview) = &run.overview {
@@ -42,83 +42,85 @@ pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     if let Some(overview) = &run.overview {
         facts.extend(busiest_nodes(overview));
     }
-    if let Some(share) = run.metric(&Metric::NetworkUtilization) {
-        facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
+    if let Some(fraction) = run.metric(&Metric::NetworkUtilization) {
+        facts.push(("busiest link".into(), format!("in use {} of the time", percent(fraction))));
     }
     facts.extend(run.faults.iter().map(|outcome| (format!("fault {}", outcome.step), fault(run, outcome))));
     facts
 }
 
-/// The names of the numbers that the short output has for any run that measures them.
+/// Returns the metrics that the short output shows for any run that measures them.
 pub(super) fn queries(run: &SummaryOfRun) -> impl Iterator<Item = Query> {
-    let of_recovery = run.script.is_empty().then_some(Metric::SyncTime);
-    of_recovery.into_iter().chain([Metric::MovementTime]).map(|metric| Query { metric, narrow: Default::default() })
+    let recovery_metric = run.script.is_empty().then_some(Metric::SyncTime);
+    recovery_metric.into_iter().chain([Metric::MovementTime]).map(|metric| Query { metric, narrow: Default::default() })
 }
 
 /// Writes facts after a blank line, with their texts aligned.
-pub(super) fn write(out: &mut String, facts: &[(String, String)], columns: usize) {
-    let width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+pub(super) fn write(out: &mut String, facts: &[(String, String)], terminal_width: usize) {
+    let label_width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     out.push('\n');
     for (name, text) in facts {
-        paragraph(out, &format!("  {name:<width$}  "), width + 4, text, columns, "");
+        paragraph(out, &format!("  {name:<label_width$}  "), label_width + 4, text, terminal_width, "");
     }
 }
 
 /// Lists the counts by reason, or `0` if all counts are zero.
 fn by_reason<'a>(reasons: impl Iterator<Item = (&'a str, Option<f64>)>) -> String {
-    let some = reasons.filter_map(|(word, number)| Some((word, number.filter(|number| *number > 0.0)?)));
-    let some: Vec<String> =
-        some.map(|(word, number)| format!("{} {}", compact_number(number), word.replace('_', " "))).collect();
-    if some.is_empty() { "0".into() } else { format!("{RED}{}{RESET}", some.join(", ")) }
+    let nonzero = reasons.filter_map(|(reason, count)| Some((reason, count.filter(|count| *count > 0.0)?)));
+    let nonzero: Vec<String> =
+        nonzero.map(|(reason, count)| format!("{} {}", compact_number(count), reason.replace('_', " "))).collect();
+    if nonzero.is_empty() { "0".into() } else { format!("{RED}{}{RESET}", nonzero.join(", ")) }
 }
 
-pub(super) fn failures(of: impl Fn(Metric) -> Option<f64>) -> String {
-    by_reason(FailureReason::ALL.iter().map(|reason| (reason.word(), of(Metric::Failures(MetricOp::Ops, *reason)))))
+pub(super) fn failures(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
+    by_reason(
+        FailureReason::ALL.iter().map(|reason| (reason.word(), metric_value(Metric::Failures(MetricOp::Ops, *reason)))),
+    )
 }
 
-pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
-    by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), of(cause.metric()))))
+pub(super) fn lost_writes(metric_value: impl Fn(Metric) -> Option<f64>) -> String {
+    by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), metric_value(cause.metric()))))
 }
 
-/// Failures, lost writes and stale reads, with their reasons.
+/// Returns the facts on failures, lost writes and stale reads, with their reasons.
 fn losses(run: &SummaryOfRun) -> Facts {
     let mut facts = Facts::new();
-    let of = |metric: Metric| run.metric(&metric);
-    if of(Metric::Count(MetricOp::Ops)) > Some(0.0) {
-        let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
+    let metric_value = |metric: Metric| run.metric(&metric);
+    if metric_value(Metric::Count(MetricOp::Ops)) > Some(0.0) {
+        let applied = metric_value(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
         let applied = applied.map(|writes| format!("; {} took effect", pluralize(writes, "failed write")));
-        facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
+        facts.push(("failed".into(), failures(metric_value) + &applied.unwrap_or_default()));
     }
     facts.extend(harm_fact(
         "unfinished",
-        of(Metric::Unfinished(MetricOp::Ops)),
+        metric_value(Metric::Unfinished(MetricOp::Ops)),
         " had neither a response nor a timeout",
     ));
-    // Lost writes are not measured without a judge or without an acknowledged write, so the line is then omitted.
-    facts.extend(of(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(of))));
+    // Lost writes are not measured without the checker or an acknowledged write, so the line is then omitted.
+    facts.extend(metric_value(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(metric_value))));
     for kind in CheckHarmKind::others() {
-        facts.extend(harm_fact(kind.declaration().noun[1], kind.total(&|metric| of(metric.clone())), ""));
+        facts.extend(harm_fact(kind.declaration().noun[1], kind.total(&|metric| metric_value(metric.clone())), ""));
     }
-    if of(Metric::DivergentKeysLasting).is_none() {
-        facts.extend(harm_fact("divergent keys", of(Metric::DivergentKeysEnd), " at the end of the run"));
+    if metric_value(Metric::DivergentKeysLasting).is_none() {
+        facts.extend(harm_fact("divergent keys", metric_value(Metric::DivergentKeysEnd), " at the end of the run"));
     }
-    if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
-        let age = of(Metric::StaleAge(Stat::Max))
+    if let (Some(stale), Some(fraction)) = (metric_value(Metric::StaleReads), metric_value(Metric::StaleFraction)) {
+        let age = metric_value(Metric::StaleAge(Stat::Max))
             .map_or(String::new(), |ms| format!(", missing writes up to {} old", duration_ms(ms)));
-        // The file may have rounded the share to 0.
-        let share = if stale > 0.0 { format!(" ({}){age}", percent(share.max(1e-9))) } else { String::new() };
-        facts.push(("stale reads".into(), format!("{}{share}", compact_number(stale))));
+        // The result file may have rounded the fraction to 0.
+        let fraction = if stale > 0.0 { format!(" ({}){age}", percent(fraction.max(1e-9))) } else { String::new() };
+        facts.push(("stale reads".into(), format!("{}{fraction}", compact_number(stale))));
     }
     facts
 }
 
-/// A red line for a harm, if it occurred.
-fn harm_fact(name: &str, number: Option<f64>, meaning: &str) -> Option<(String, String)> {
-    let number = number.filter(|number| *number > 0.0)?;
-    Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", compact_number(number))))
+/// Returns a red line for a harm, if it occurred.
+fn harm_fact(name: &str, count: Option<f64>, suffix: &str) -> Option<(String, String)> {
+    let count = count.filter(|count| *count > 0.0)?;
+    Some((name.to_string(), format!("{RED}{}{RESET}{suffix}", compact_number(count))))
 }
 
-/// The requests that were sent in addition. The details also have those of coordinators, and those that were shed.
+/// Returns the facts on retries and hedges. The detailed output adds coordinators' hedged reads and shed requests.
 fn further_requests(overview: &RunOverview, verbosity: Verbosity) -> Facts {
     let requests = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
     let mut lines = vec![
@@ -147,7 +149,7 @@ fn busiest_nodes(overview: &RunOverview) -> Facts {
     facts
 }
 
-/// A sentence on how long the slowest recovery took.
+/// Describes how long the slowest recovery took.
 pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     if !run.script.is_empty() {
         return None;
@@ -177,7 +179,7 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     Some(format!("{color}{}.{RESET}", capitalize(&clauses.join("; "))))
 }
 
-/// What a fault did, to whom, and how long its effects lasted.
+/// Describes a fault's effect, its target nodes, and how long the effect lasted.
 fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
     let effect = match (fault.kind.as_str(), fault.hits) {
         (_, 0) => format!("{YELLOW}had no effect{RESET}"),
@@ -194,24 +196,24 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         ("disk_error", hits) => format!("caused {}", pluralize(hits, "disk error")),
         (_, hits) => format!("affected {}", pluralize(hits, "request")),
     };
-    let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
+    let nodes = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
     let from = duration_ms(fault.from_ms);
     let to = fault.to_ms.map_or("the end".into(), duration_ms);
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
-    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
+    format!("{nodes}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
 }
 
 /// Describes the operations that failed during a fault, including those that began before it or in the warm-up.
 fn failed_during(fault: &FaultOutcome) -> String {
     let Some(failed) = fault.failures.filter(|failed| *failed > 0) else { return String::new() };
     // If this fault had no effect, other faults caused the failures.
-    let begins =
+    let prefix =
         format!("{} {} failed", if fault.hits == 0 { "; meanwhile" } else { "," }, pluralize(failed, "operation"));
     let warm_up = if fault.in_warmup { ", warm-up included" } else { "" };
     match fault.failures_begun_before {
-        0 => format!("{begins}{warm_up}"),
-        earlier if earlier == failed => format!("{begins} (begun before the fault{warm_up})"),
-        earlier => format!("{begins} ({} begun before the fault{warm_up})", with_commas(earlier)),
+        0 => format!("{prefix}{warm_up}"),
+        earlier if earlier == failed => format!("{prefix} (begun before the fault{warm_up})"),
+        earlier => format!("{prefix} ({} begun before the fault{warm_up})", with_commas(earlier)),
     }
 }
 

@@ -1,6 +1,6 @@
-//! A sweep over R and W as grids: a harm in the cells, and the latencies of gets and puts in the margins.
+//! Renders a sweep over R and W as grids, with a harm in the cells and get and put latencies in the margins.
 //!
-//! With a fault there are grids for the time before it, during it and after it.
+//! A sweep with a fault has separate grids for before, during and after it.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ use crate::view::harm_words::SomeRuns;
 use crate::view::numbers::{failed_range, range};
 use crate::view::percentile::{name_of, p999_hint};
 
-/// The largest number of panels. With more combinations of the other axes, a table is easier to read.
+/// The maximum number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
 
 /// The grids of a sweep.
@@ -35,25 +35,25 @@ pub(super) struct Grids<'a> {
     sweep: &'a SummaryOfSweep,
     r: &'a AxisOfSweep,
     w: &'a AxisOfSweep,
-    /// The settings of each combination of the other axes.
+    /// The settings for each combination of the other axes.
     panels: Vec<Vec<&'a SettingOfSweep>>,
     /// Whether there is no room for two grids side by side.
     is_narrow: bool,
-    /// Whether a cell has room to say how many runs had its harm.
+    /// Whether cells have room for the number of runs with the harm.
     counts_runs: bool,
 }
 
 /// Finds the axis whose label is N, R or W in every setting.
 fn axis_of(sweep: &SummaryOfSweep, quorum: Quorum) -> Option<&AxisOfSweep> {
-    let is_it = |axis: &AxisOfSweep, setting: &SettingOfSweep| {
+    let is_match = |axis: &AxisOfSweep, setting: &SettingOfSweep| {
         setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&quorum.value(setting)))
     };
-    sweep.axes.iter().find(|axis| sweep.settings.iter().all(|setting| is_it(axis, setting)))
+    sweep.axes.iter().find(|axis| sweep.settings.iter().all(|setting| is_match(axis, setting)))
 }
 
 impl<'a> Grids<'a> {
-    /// Returns `None` unless R and W each take every value from 1 to N or a table would be long, and the grids fit into
-    /// `width` columns. A grid has no room for groups of clients, deletes or multi-gets.
+    /// Returns `None` unless the grids fit in `width` columns, and either R and W each take every value from 1 to N or
+    /// a table would be long. A grid has no room for client groups, deletes or multi-gets.
     pub fn from_sweep(sweep: &'a SummaryOfSweep, width: usize) -> Option<Grids<'a>> {
         let r = axis_of(sweep, Quorum::R)?;
         let w = axis_of(sweep, Quorum::W)?;
@@ -98,7 +98,7 @@ impl<'a> Grids<'a> {
     fn with(mut self, is_shown: impl Fn(&SettingOfSweep) -> bool) -> Option<Grids<'a>> {
         for setting in self.sweep.settings.iter().filter(|setting| is_shown(setting)) {
             match self.panel_of(&setting.values) {
-                Some(at) => self.panels[at].push(setting),
+                Some(index) => self.panels[index].push(setting),
                 None if self.panels.len() == PANELS_MAX => return None,
                 None => self.panels.push(vec![setting]),
             }
@@ -106,12 +106,12 @@ impl<'a> Grids<'a> {
         Some(self)
     }
 
-    /// Whether each setting has a cell.
+    /// Returns whether every setting has a cell.
     pub fn are_complete(&self) -> bool {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
     }
 
-    /// Whether an axis varies something other than N, R and W.
+    /// Returns whether an axis varies something other than N, R and W.
     pub fn has_other_axes(&self) -> bool {
         let n = axis_of(self.sweep, Quorum::N);
         self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
@@ -125,23 +125,23 @@ impl<'a> Grids<'a> {
         self.panels.iter().position(|panel| self.other_axes().all(|axis| panel[0].values.get(axis) == values.get(axis)))
     }
 
-    /// Whether a combination was skipped because its R or W exceeds N.
+    /// Returns whether a combination was skipped because its R or W exceeds N.
     pub fn exceeds_n(&self, skipped: &SkippedSetting) -> bool {
         let count = |axis: &AxisOfSweep| skipped.values.get(&axis.name)?.parse::<u32>().ok();
-        let beside = self
+        let neighbor = self
             .sweep
             .settings
             .iter()
             .find(|setting| self.other_axes().all(|axis| setting.values.get(axis) == skipped.values.get(axis)));
-        beside.is_some_and(|setting| count(self.r).max(count(self.w)) > Some(setting.n.into()))
+        neighbor.is_some_and(|setting| count(self.r).max(count(self.w)) > Some(setting.n.into()))
     }
 
-    /// All grids, without styles.
+    /// Renders all grids, without styles.
     pub fn text(&self) -> String {
         self.panels.iter().map(|panel| self.panel(panel)).collect::<Vec<_>>().join("\n")
     }
 
-    /// The phrases that explain the grids.
+    /// Returns the legend's phrases.
     pub fn legend(&self, verbosity: Verbosity) -> Vec<String> {
         let sweep = self.sweep;
         let outcomes: Vec<_> = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()).collect();
@@ -186,7 +186,7 @@ impl<'a> Grids<'a> {
         phrases
     }
 
-    /// Whether a margin has P99.9. If any window has enough samples, the whole run does too.
+    /// Returns whether a margin shows P99.9. If any window has enough samples, the whole run does too.
     fn shows_p999(&self) -> bool {
         self.panels.iter().any(|panel| {
             let outcomes: Vec<_> =
@@ -202,7 +202,7 @@ impl<'a> Grids<'a> {
         })
     }
 
-    /// Whether the legend names the only panel, to leave room for its cells.
+    /// Returns whether the only panel's title moves to the legend, to leave room for its cells.
     fn has_short_titles(&self) -> bool {
         self.is_narrow && self.panels.len() == 1
     }
@@ -211,21 +211,21 @@ impl<'a> Grids<'a> {
         outcomes::find(&self.sweep.outcomes, setting, window, ALL_CLIENTS)
     }
 
-    /// The windows of a panel. One without a fault has only whole runs.
+    /// Returns a panel's windows; only the whole run if it has no fault.
     fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Window> {
-        let mut shown = windows(&self.sweep.outcomes);
-        shown.retain(|window| panel.iter().any(|setting| self.outcome(setting.setting, *window).is_some()));
-        if shown.len() > 1 { shown } else { vec![Window::Whole] }
+        let mut present = windows(&self.sweep.outcomes);
+        present.retain(|window| panel.iter().any(|setting| self.outcome(setting.setting, *window).is_some()));
+        if present.len() > 1 { present } else { vec![Window::Whole] }
     }
 
-    /// Whether the time after the fault is known to be as before in every setting, and so needs no grids.
+    /// Returns whether every setting is known to behave after the fault as before it, so that phase needs no grids.
     fn is_calm_after(&self) -> bool {
         let table = &self.sweep.outcomes;
         let after = || table.iter().filter(|outcome| outcome.window == Window::After && outcome.is_of_all_clients());
         after().count() > 0 && after().all(|outcome| evidence::is_calm(table, outcome))
     }
 
-    /// The grids of a panel, row by row: in each window the stale reads and any failures, and at last any lost writes.
+    /// Returns a panel's grids by row: stale reads and any failures for each window, followed by any lost writes.
     fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
         let has_reads = self.sweep.outcomes.iter().any(|outcome| outcome.reads > 0);
         let mut rows = Vec::new();
@@ -273,18 +273,18 @@ impl<'a> Grids<'a> {
     }
 
     fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
-        let all = self.rows_of(panel);
+        let block_rows = self.rows_of(panel);
         let mut rows = Vec::<Vec<String>>::new();
-        // The verdicts are of whole runs, so they do not stand in the grid before the fault.
-        let with_verdicts = all.iter().position(|blocks| blocks[0].window != Window::Before).unwrap_or(0);
-        for (at, beside) in all.iter().enumerate() {
+        // The verdicts cover whole runs, so they do not go in the pre-fault grid.
+        let verdict_row = block_rows.iter().position(|blocks| blocks[0].window != Window::Before).unwrap_or(0);
+        for (index, row_blocks) in block_rows.iter().enumerate() {
             let mut block_lines =
-                self.block(panel, beside[0], beside[0].kind != HarmKind::LostWrites, at == with_verdicts);
-            for more in beside[1..].iter().map(|block| self.block(panel, *block, false, false)) {
+                self.block(panel, row_blocks[0], row_blocks[0].kind != HarmKind::LostWrites, index == verdict_row);
+            for extra in row_blocks[1..].iter().map(|block| self.block(panel, *block, false, false)) {
                 if self.is_narrow {
-                    block_lines.extend(more)
+                    block_lines.extend(extra)
                 } else {
-                    block_lines.iter_mut().zip(more).for_each(|(row, more)| row.extend_from_slice(&more[1..]))
+                    block_lines.iter_mut().zip(extra).for_each(|(row, extra)| row.extend_from_slice(&extra[1..]))
                 }
             }
             rows.extend(block_lines);
@@ -295,7 +295,7 @@ impl<'a> Grids<'a> {
         text.lines().map(|line| line.trim_end().to_string() + "\n").collect()
     }
 
-    /// The cells of one grid, with its heading and the labels of its rows.
+    /// Returns the rows of one grid, including its heading and row labels.
     fn block(
         &self,
         panel: &[&'a SettingOfSweep],
@@ -352,20 +352,20 @@ impl<'a> Grids<'a> {
         setting.n_label() + &values.collect::<String>()
     }
 
-    /// The latencies of gets or puts in a window: the highest percentile that all windows have the samples for, so that they can
-    /// be compared, a higher one if this window has that, and the maximum if a fault has too few samples for P99.
+    /// Returns a window's get or put latencies: the highest percentile that all windows have samples for, so that they
+    /// are comparable; a higher one if this window has it; and the maximum if a fault has too few samples for P99.
     fn margins(&self, panel: &[&'a SettingOfSweep], class: OpClass, window: Window) -> Vec<Margin> {
         let in_window =
             |window| panel.iter().filter_map(|setting| self.outcome(setting.setting, window)).collect::<Vec<_>>();
-        let shown = in_window(window);
-        let of_all_windows: Vec<_> = self.windows_of(panel).into_iter().flat_map(in_window).collect();
+        let window_outcomes = in_window(window);
+        let all_outcomes: Vec<_> = self.windows_of(panel).into_iter().flat_map(in_window).collect();
 
         let mut stats = Vec::new();
-        if let Some(highest) = evidence::common_percentile(&shown, class) {
-            stats.extend(evidence::common_percentile(&of_all_windows, class).filter(|common| *common != highest));
+        if let Some(highest) = evidence::common_percentile(&window_outcomes, class) {
+            stats.extend(evidence::common_percentile(&all_outcomes, class).filter(|common| *common != highest));
             stats.push(highest);
         }
-        let compared = if window == Window::Before { &of_all_windows } else { &shown };
+        let compared = if window == Window::Before { &all_outcomes } else { &window_outcomes };
         if compared.iter().any(|outcome| evidence::needs_maximum(&self.sweep.outcomes, outcome, class)) {
             stats.push(Stat::Max);
         }
@@ -373,7 +373,7 @@ impl<'a> Grids<'a> {
         let mut margins = Vec::new();
         for stat in stats {
             let mut cells = vec![None; self.sweep.settings.len()];
-            for outcome in &shown {
+            for outcome in &window_outcomes {
                 let cell = if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail(class, stat) };
                 cells[outcome.setting] = Some(cell);
             }
@@ -398,17 +398,17 @@ impl<'a> Grids<'a> {
     }
 
     fn cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
-        let number = |value: f64| if value == 0.0 { "0".into() } else { precise_percent(value) };
+        let format_value = |value: f64| if value == 0.0 { "0".into() } else { precise_percent(value) };
         let text = match self.harm(setting, block) {
             None => NO_DATA.into(),
-            Some(GridHarm { share, some_runs: None }) => text(&share, &number),
-            Some(GridHarm { share, some_runs: Some(runs) }) if self.counts_runs => {
-                format!("{} {}", text(&share, &number), runs.mark())
+            Some(GridHarm { share: rate, some_runs: None }) => text(&rate, &format_value),
+            Some(GridHarm { share: rate, some_runs: Some(runs) }) if self.counts_runs => {
+                format!("{} {}", text(&rate, &format_value), runs.mark())
             }
-            Some(GridHarm { share, .. }) => text(&share, &number) + "*",
+            Some(GridHarm { share: rate, .. }) => text(&rate, &format_value) + "*",
         };
         match verdict_sign(self.sweep, setting) {
-            Some(sign) if with_verdict => format!("{text} {sign}"),
+            Some(symbol) if with_verdict => format!("{text} {symbol}"),
             _ => text,
         }
     }
@@ -427,19 +427,19 @@ struct Block {
     window: Window,
 }
 
-/// One percentile of gets or of puts.
+/// One latency percentile of gets or puts.
 struct Margin {
     name: String,
-    /// By setting.
+    /// Indexed by setting.
     cells: Vec<Option<Cell>>,
 }
 
 impl Margin {
-    /// The latencies of the settings in a row or column, as a range if they differ.
+    /// Formats the latencies of a row's or column's settings, as a range if they differ.
     fn text(&self, settings: &[usize]) -> String {
         let cells = || settings.iter().filter_map(|setting| *self.cells.get(*setting)?);
         let time = range(cells().filter_map(|cell| cell.value.ok())).map(|ms| format!("{ms} ms"));
-        let failed = failed_range(cells().filter_map(|cell| cell.failures())).map(|share| format!("{share} fail"));
+        let failed = failed_range(cells().filter_map(|cell| cell.failures())).map(|rate| format!("{rate} fail"));
         [time, failed]
             .into_iter()
             .flatten()
@@ -448,14 +448,15 @@ impl Margin {
     }
 }
 
-/// A grid has no place for a group of clients, or for other operations than reads and writes.
+/// Returns whether an outcome is for a client group or has operations other than reads and writes, which grids cannot
+/// show.
 fn needs_rows(outcome: &Outcome) -> bool {
-    let is_of_a_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION_PREFIX);
+    let is_client_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION_PREFIX);
     let sides = SIDES.map(|class| class.as_str());
-    is_of_a_group || outcome.operations.iter().any(|operations| !sides.contains(&operations.op.as_str()))
+    is_client_group || outcome.operations.iter().any(|operations| !sides.contains(&operations.op.as_str()))
 }
 
-/// Whether a sweep has latencies, and takes every R and every W from 1 to N.
+/// Returns whether a sweep has latencies and covers every R and W from 1 to N.
 fn has_latencies_for_all_quorums(sweep: &SummaryOfSweep) -> bool {
     let mut medians = sweep.outcomes.iter().flat_map(|outcome| SIDES.map(|class| outcome.latency(class, Stat::P50)));
     let reads = BTreeSet::from_iter(sweep.settings.iter().map(|setting| (setting.n, setting.r)));
@@ -465,7 +466,7 @@ fn has_latencies_for_all_quorums(sweep: &SummaryOfSweep) -> bool {
         && quorums.all(|quorum| reads.contains(&quorum) && writes.contains(&quorum))
 }
 
-/// Each value of an axis that occurs in a panel, with the numbers of its settings.
+/// Returns each value of `axis` that occurs in `panel`, with its setting numbers.
 fn settings_by_value<'a>(panel: &[&SettingOfSweep], axis: &'a AxisOfSweep) -> Vec<(&'a String, Vec<usize>)> {
     let mut groups = Vec::new();
     for value in &axis.values {

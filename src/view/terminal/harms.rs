@@ -1,4 +1,4 @@
-//! The harms of a sweep in its details: for each kind, the settings that had it, and an upper bound for the settings that did not.
+//! Renders a sweep's harms for the detailed output: the settings that had each harm, and an upper bound for the others.
 
 use super::facts::{failures, lost_writes};
 use super::{DIM, align, paragraph, table};
@@ -15,14 +15,14 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
     for kind in HarmKind::ALL {
-        let (some, none): (Vec<&Harm>, Vec<&Harm>) =
+        let (nonzero, zeros): (Vec<&Harm>, Vec<&Harm>) =
             sweep.harms.iter().filter(|harm| harm.kind == kind).partition(|harm| harm.total > 0);
         // The setting with the fewest runs gives an upper bound that is valid for all. A guaranteed zero needs no
         // bound.
-        let has_zeros = !none.is_empty();
-        let weakest = none.into_iter().filter(|harm| !is_guaranteed(harm, sweep)).min_by_key(|harm| harm.runs);
+        let has_zeros = !zeros.is_empty();
+        let weakest = zeros.into_iter().filter(|harm| !is_guaranteed(harm, sweep)).min_by_key(|harm| harm.runs);
         let are_zeros_guaranteed = has_zeros && weakest.is_none();
-        if some.is_empty() {
+        if nonzero.is_empty() {
             if are_zeros_guaranteed {
                 lines.push(format!("{}: {GUARANTEED_ZERO}", kind.words()));
             }
@@ -30,14 +30,14 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
             continue;
         }
         out.push('\n');
-        out.push_str(&table_of_kind(kind, &some, sweep));
+        out.push_str(&table_of_kind(kind, &nonzero, sweep));
         let mut notes = Vec::new();
         if let Some(harm) = weakest {
             notes.push(format!("others: {}", zero(harm, sweep)));
         } else if are_zeros_guaranteed {
             notes.push(format!("others: {GUARANTEED_ZERO}"));
         }
-        if some.iter().any(|harm| harm.is_rough() && harm.runs > 1) {
+        if nonzero.iter().any(|harm| harm.is_rough() && harm.runs > 1) {
             notes.push("~ rough: it rests on fewer than 10 runs".into());
         }
         if !notes.is_empty() {
@@ -58,12 +58,12 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
     }
 }
 
-/// Whether the configuration rules this harm out.
+/// Returns whether the configuration rules out this harm.
 pub(super) fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
     sweep.settings.get(harm.setting).is_some_and(|setting| setting.rules_out(harm.kind.in_catalogue()))
 }
 
-/// A note on what the guarantees behind the zeros do not cover.
+/// Returns a note on what the guarantees behind the zeros do not cover.
 pub(super) fn caveat(sweep: &SummaryOfSweep) -> Option<String> {
     sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.in_catalogue()))
 }
@@ -105,7 +105,7 @@ fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
     let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
     let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
-    let unfinished = unfinished.map(|all| format!("{} unfinished, over {runs}.", pluralize(all, "operation")));
+    let unfinished = unfinished.map(|count| format!("{} unfinished, over {runs}.", pluralize(count, "operation")));
     let others = CheckHarmKind::others().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;
@@ -113,10 +113,10 @@ fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
             format!("{}, over {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
         }))
     });
-    reasons.map(|(what, reasons)| format!("{what} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
+    reasons.map(|(label, reasons)| format!("{label} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
 }
 
-/// A sentence such as `1 removed item came back, over 5 runs with R=1.` Returns `None` for a single setting.
+/// Returns a sentence such as `1 removed item came back, over 5 runs with R=1.`, or `None` for a single setting.
 fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
     if sweep.settings.len() < 2 {
         return None;
@@ -134,7 +134,7 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
         String::new()
     };
     let each = if tied.len() > 1 { "each of " } else { "" };
-    // Tables have the mean per run.
+    // Tables show the mean per run, so give it here too.
     let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
     let mean = mean.map_or(String::new(), |mean| {
         format!(" ({} a run)", crate::measure::humanize::with_unit(mean, crate::measure::metrics::Unit::Count))

@@ -1,4 +1,4 @@
-//! The headings of a table of settings, and the note that says how its runs were aggregated.
+//! Builds the column headings of a settings table, and the note on how its runs were aggregated.
 
 use super::{NO_BREAK_SPACE, wrapped};
 use crate::campaign::harms::HarmKind;
@@ -17,7 +17,7 @@ const POOLED: &str = "pooled";
 
 pub(super) struct Headings<'a> {
     sweep: &'a SummaryOfSweep,
-    /// The statistic that the note names; a column with another says so. `None` for single runs.
+    /// The statistic named in the note. Columns with a different one say so. `None` for single runs.
     usual: Option<&'static str>,
 }
 
@@ -35,32 +35,33 @@ fn statistic(column: &Column) -> &'static str {
 }
 
 impl<'a> Headings<'a> {
-    /// `has_outcomes` says that the table has further columns, which are pooled.
+    /// Selects the default statistic. `has_outcomes` means that the table has additional, pooled columns.
     pub fn new(sweep: &'a SummaryOfSweep, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
         let count = |name: &&str| columns.iter().filter(|column| statistic(column) == *name).count();
-        let most = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
-        let usual = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most };
+        let most_common = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
+        let default_statistic = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most_common };
         let has_seeds = sweep.settings.iter().any(|setting| setting.runs > 1);
-        Headings { sweep, usual: if has_seeds { usual } else { None } }
+        Headings { sweep, usual: if has_seeds { default_statistic } else { None } }
     }
 
-    /// The lines of a heading: its label and unit, its window or clients, and its statistic unless the note names that.
+    /// Returns a heading's lines: label and unit, window or clients, and the statistic unless the note names it.
     pub fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
-        let mut mark = match (self.usual.filter(|usual| *usual != statistic(column)), statistic(column)) {
-            (None, _) => None,
-            // The mean of a count says that it is no total. Any other mean is as good as pooled.
-            (Some(POOLED), "mean") => {
-                query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
-            }
-            (Some(_), name) => Some(format!("({name})")),
-        };
-        // Beside the phases, an average over all of them would be taken for that of the fault.
+        let mut qualifier =
+            match (self.usual.filter(|default_statistic| *default_statistic != statistic(column)), statistic(column)) {
+                (None, _) => None,
+                // Mark the mean of a count so that it is not read as a total. Any other mean is as good as pooled.
+                (Some(POOLED), "mean") => {
+                    query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
+                }
+                (Some(_), name) => Some(format!("({name})")),
+            };
+        // Next to per-phase columns, a whole-run average would be mistaken for the fault's.
         let blends_phases = |query: &Query| {
             query.metric.has_windows() && query.metric.kind() != Kind::Count && query.narrow.window.is_none()
         };
         if !column.asked && query.as_ref().is_some_and(blends_phases) && windows(&self.sweep.outcomes).len() > 1 {
-            mark.get_or_insert_with(|| "(whole run)".into());
+            qualifier.get_or_insert_with(|| "(whole run)".into());
         }
         let mut lines = match (Percentile::in_table(column), &query) {
             (Some(percentile), _) => {
@@ -75,8 +76,8 @@ impl<'a> Headings<'a> {
             }
             (None, Some(query)) => {
                 let unit = if has_unit { unit_words(query.metric.unit()) } else { "" };
-                let mark = mark.take_if(|_| query.narrow == Default::default()).unwrap_or_default();
-                let label = format!("{}{unit} {}", query.metric.label(), mark.replace(' ', NO_BREAK_SPACE));
+                let qualifier = qualifier.take_if(|_| query.narrow == Default::default()).unwrap_or_default();
+                let label = format!("{}{unit} {}", query.metric.label(), qualifier.replace(' ', NO_BREAK_SPACE));
                 wrapped(&label, LINE).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
             }
             (None, None) => {
@@ -85,14 +86,14 @@ impl<'a> Headings<'a> {
             }
         };
         match (&column.apart, query) {
-            (Some(place), _) => lines.extend(place_words(place, "")),
+            (Some(scope), _) => lines.extend(place_words(scope, "")),
             (None, query) => lines.extend(query.iter().flat_map(|query| narrow_words(&query.narrow))),
         }
-        lines.extend(mark);
+        lines.extend(qualifier);
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
-    pub fn note(&self, shown: &[&Column]) -> Vec<String> {
+    pub fn note(&self, columns: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
         let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             pluralize(runs, "seed")
@@ -106,7 +107,7 @@ impl<'a> Headings<'a> {
             None => {}
         }
 
-        let percentiles: Vec<_> = shown.iter().filter_map(|column| Percentile::in_table(column)).collect();
+        let percentiles: Vec<_> = columns.iter().filter_map(|column| Percentile::in_table(column)).collect();
         if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.has_failures) {
             let mut note = String::from("percentiles of successful requests only");
             if percentiles.iter().any(|percentile| percentile.has_failures) {
@@ -114,7 +115,7 @@ impl<'a> Headings<'a> {
             }
             notes.push(note);
         }
-        if shown.iter().any(|column| column.average == Average::Precise) {
+        if columns.iter().any(|column| column.average == Average::Precise) {
             notes.push("± 95 % interval".into());
         }
         notes

@@ -1,4 +1,4 @@
-//! Nines for a terminal: durability, availability, and how far they can be trusted.
+//! Renders the output of `nines`: durability, availability, and how far the estimates can be trusted.
 
 use std::fmt::Write;
 
@@ -21,17 +21,19 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[SettingRisks]) -> String {
         let header =
             ["lost write", "nines", "any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
         section(&mut out, "Durability in a year", &header, rows, |row| {
-            let size = row
-                .loss_size
-                .map(|share| if row.data > 0.0 { bytes(share * row.data, compact_number) } else { number(share) });
+            let size = row.loss_size.map(|fraction| {
+                if row.data > 0.0 { bytes(fraction * row.data, compact_number) } else { number(fraction) }
+            });
             let repair = row.repair_time.map(|time| duration_ms(time.as_ms()));
             let others = [size, repair, cause(row, AnyLoss)].map(|cell| cell.unwrap_or_else(|| NONE.into()));
             [&cells(row, LostWrite)[..], &cells(row, AnyLoss), &cells(row, LostShare), &others].concat()
         });
     }
-    let are_alike = rows.iter().all(|row| row.findings[Reads as usize] == row.findings[Writes as usize]);
-    let apart = [("Reads", Reads, ReadOutages), ("Writes", Writes, WriteOutages)];
-    for (name, time, outages) in if are_alike { vec![("Reads and writes", Reads, ReadOutages)] } else { apart.into() } {
+    let reads_match_writes = rows.iter().all(|row| row.findings[Reads as usize] == row.findings[Writes as usize]);
+    let separate = [("Reads", Reads, ReadOutages), ("Writes", Writes, WriteOutages)];
+    for (name, time, outages) in
+        if reads_match_writes { vec![("Reads and writes", Reads, ReadOutages)] } else { separate.into() }
+    {
         let header = ["share of time", "nines", "outages a year", "main cause"];
         section(&mut out, &format!("{name} without a quorum"), &header, rows, |row| {
             let [outages, _] = cells(row, outages);
@@ -52,27 +54,27 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[SettingRisks]) -> String {
 
 /// Writes the legend for the symbols in the tables.
 fn remarks(out: &mut String, rows: &[SettingRisks], width: usize) {
-    let mut remarks = Vec::new();
-    for doubt in distinct_messages(rows, |row| row.doubts.clone()) {
-        remarks.push(("?", format!("inconclusive: {doubt}")));
+    let mut entries = Vec::new();
+    for caveat in distinct_messages(rows, |row| row.doubts.clone()) {
+        entries.push(("?", format!("inconclusive: {caveat}")));
     }
     for bias in distinct_messages(rows, SettingRisks::biases) {
-        remarks.push(("*", bias));
+        entries.push(("*", bias));
     }
     let mut risks = rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
     if risks.any(|risk| risk.bias == Some(Bias::UpperBound)) {
-        remarks.push(("≤", "at most: failures overlap so often that some events count twice".into()));
+        entries.push(("≤", "at most: failures overlap so often that some events count twice".into()));
     }
 
-    if !remarks.is_empty() {
+    if !entries.is_empty() {
         out.push('\n');
     }
-    for (sign, text) in remarks {
-        paragraph(out, &format!("  {YELLOW}{sign}{RESET} "), 4, &text, width, "");
+    for (symbol, text) in entries {
+        paragraph(out, &format!("  {YELLOW}{symbol}{RESET} "), 4, &text, width, "");
     }
 }
 
-/// A table with a row for each setting. Its last column is left out if it is empty.
+/// Writes a table with one row per setting, omitting the last column if it is empty.
 fn section(
     out: &mut String,
     heading: &str,
@@ -87,30 +89,30 @@ fn section(
     if has_axes {
         headings.insert(0, "#".into());
     }
-    let left = headings.len();
+    let left_aligned = headings.len();
     headings.extend(header.iter().copied().map(String::from));
 
-    let mut shown = table(&headings);
+    let mut output = table(&headings);
     for row in rows {
         let mut line: Vec<_> = row.values.iter().map(|(_, value)| value.clone()).collect();
         if has_axes {
             line.insert(0, row.setting.to_string());
         }
         line.extend(cells(row).into_iter().take(header.len()));
-        shown.add_row(line);
+        output.add_row(line);
     }
-    let _ = write!(out, "\n  {BOLD}{heading}{RESET}\n{}", align(&mut shown, left));
+    let _ = write!(out, "\n  {BOLD}{heading}{RESET}\n{}", align(&mut output, left_aligned));
 }
 
-/// A risk with the sign of its bias, and its nines.
+/// Formats a risk with its bias symbol, and its nines.
 fn cells(row: &SettingRisks, kind: RiskKind) -> [String; 2] {
     match row.findings[kind as usize] {
         Finding::Impossible => [NONE.into(), NONE.into()],
         Finding::Inconclusive => ["?".into(), "?".into()],
         Finding::Known(risk) => {
-            let sign = risk.bias.map_or("", |bias| if bias == Bias::MayBeLow { "* " } else { "≤ " });
+            let symbol = risk.bias.map_or("", |bias| if bias == Bias::MayBeLow { "* " } else { "≤ " });
             let nines = if risk.value > 0.0 { format!("{:.1}", risk.nines()) } else { NONE.into() };
-            [format!("{sign}{}", number(risk.value)), nines]
+            [format!("{symbol}{}", number(risk.value)), nines]
         }
     }
 }
@@ -120,9 +122,10 @@ fn cause(row: &SettingRisks, kind: RiskKind) -> Option<String> {
 }
 
 fn checked(check: &Check) -> Vec<String> {
-    let pair = |at: usize| {
-        let seen = check.risks[at].map(|risk| format!("{} ±{:.0}%", number(risk.value), 100.0 * risk.precision()));
-        [number(check.sums[at]), seen.unwrap_or_else(|| "?".into())]
+    let pair = |index: usize| {
+        let simulated =
+            check.risks[index].map(|risk| format!("{} ±{:.0}%", number(risk.value), 100.0 * risk.precision()));
+        [number(check.sums[index]), simulated.unwrap_or_else(|| "?".into())]
     };
     [0, 1].into_iter().flat_map(pair).chain([with_commas(check.episodes)]).collect()
 }

@@ -1,4 +1,4 @@
-//! The first lines of the screen of a run or a sweep: the verdict, and what ran.
+//! Writes the header of a run's or sweep's output: the verdict and the setup.
 
 use super::{BOLD, NO_BREAK_SPACE, RESET, paragraph, sign};
 use crate::campaign::Status;
@@ -11,7 +11,7 @@ use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::form::setup;
 use crate::view::omissions;
 
-/// A sign, and the words that follow the name of the scenario.
+/// A verdict, and the text that follows the scenario name.
 type Ruling = Option<(Verdict, String)>;
 
 pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
@@ -19,71 +19,72 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|expectation| expectation.held)).collect();
     let untested = run.expect.iter().filter(|expectation| expectation.decision == Some(Decision::NotTested)).count();
     let only = only_property_of_run(run).map(|name| not_violated(name, 1));
-    let ruling =
+    let headline =
         with_omissions(only.or_else(|| verdict(run.status, &verdicts, untested)), run.status, &verdicts, &run.left_out);
-    let ran = setup::run_lines(run);
-    let printed = first_line(out, &run.scenario, ruling, &ran, width);
-    what_ran(out, run.shown_about(), &ran, printed, width);
+    let setup_lines = setup::run_lines(run);
+    let printed = first_line(out, &run.scenario, headline, &setup_lines, width);
+    what_ran(out, run.shown_about(), &setup_lines, printed, width);
 }
 
-/// `lead` has lines that stand right below the verdict.
+/// Writes a sweep's header. The lines in `lead` go directly below the verdict.
 pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, width: usize) {
     let runs: usize = sweep.settings.iter().map(|setting| setting.runs).sum();
     let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
     let untested = expectations
         .clone()
-        .filter(|all| all.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)))
+        .filter(|group| group.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)))
         .count();
-    let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|verdict| verdict.held).max()).collect();
-    let mut ruling = match (sweep.status, sweep.violated_steps.len(), only_property_of_sweep(sweep)) {
+    let verdicts: Vec<Verdict> =
+        expectations.filter_map(|group| group.iter().map(|verdict| verdict.held).max()).collect();
+    let mut headline = match (sweep.status, sweep.violated_steps.len(), only_property_of_sweep(sweep)) {
         (_, _, Some(name)) => Some(not_violated(name, runs)),
         (Status::Passed, ..) if sweep.has_step_expectations && untested == 0 => {
             Some((Verdict::Held, "all expectations passed".into()))
         }
         (Status::Violated, violated @ 1.., _) => {
             let violated = with_commas(violated as u64);
-            let all = pluralize(runs, "run");
-            Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {all}")))
+            let total = pluralize(runs, "run");
+            Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {total}")))
         }
         (status, ..) => verdict(status, &verdicts, untested),
     };
-    // The answer says which settings meet the bounds.
+    // The recommendation says which settings meet the bounds.
     if sweep.answer.is_some()
         && matches!(sweep.status, Status::Violated | Status::Inconclusive)
         && sweep.violated_steps.is_empty()
-        && let Some((_, text)) = &mut ruling
+        && let Some((_, text)) = &mut headline
     {
         *text += " in at least one setting";
     }
-    let ruling = with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out);
-    let ran = setup::sweep_lines(sweep);
-    let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
+    let headline = with_omissions(headline, sweep.status, &verdicts, &sweep.left_out);
+    let setup_lines = setup::sweep_lines(sweep);
+    let printed = first_line(out, &sweep.scenario, headline, &setup_lines, width);
     out.push_str(lead);
-    what_ran(out, sweep.shown_about(), &ran, printed, width);
+    what_ran(out, sweep.shown_about(), &setup_lines, printed, width);
 }
 
-/// A pass says what it does not cover, and so does a verdict that is inconclusive for no other reason.
-fn with_omissions(ruling: Ruling, status: Status, verdicts: &[Verdict], left_out: &[Omission]) -> Ruling {
-    let (sign, text) = ruling?;
-    let is_open = status == Status::Inconclusive && !verdicts.contains(&Verdict::NotJudged);
-    Some(match omissions::inconclusive(left_out) {
-        Some(why) if is_open => (sign, why.into()),
-        _ if status == Status::Passed => (sign, text + &omissions::reservation(left_out)),
-        _ => (sign, text),
+/// Mentions omissions in a pass, and in a verdict that is inconclusive for no other reason.
+fn with_omissions(headline: Ruling, status: Status, verdicts: &[Verdict], omitted: &[Omission]) -> Ruling {
+    let (verdict, text) = headline?;
+    let is_due_to_omissions = status == Status::Inconclusive && !verdicts.contains(&Verdict::NotJudged);
+    Some(match omissions::inconclusive(omitted) {
+        Some(reason) if is_due_to_omissions => (verdict, reason.into()),
+        _ if status == Status::Passed => (verdict, text + &omissions::reservation(omitted)),
+        _ => (verdict, text),
     })
 }
 
-/// The property that the first line names, because it passed and nothing else is expected.
+/// Returns the property that the headline names, because it passed and is the only expectation.
 pub(super) fn only_property_of_run(run: &SummaryOfRun) -> Option<&str> {
     let [only] = &run.expect[..] else { return None };
-    let is_alone = run.status == Status::Passed && run.steps.iter().all(|step| step.held.is_none());
-    if is_alone { property(only.subject.as_ref(), only.decision) } else { None }
+    let is_sole_expectation = run.status == Status::Passed && run.steps.iter().all(|step| step.held.is_none());
+    if is_sole_expectation { property(only.subject.as_ref(), only.decision) } else { None }
 }
 
 pub(super) fn only_property_of_sweep(sweep: &SummaryOfSweep) -> Option<&str> {
-    let is_alone = sweep.status == Status::Passed && !sweep.has_step_expectations;
+    let is_sole_expectation = sweep.status == Status::Passed && !sweep.has_step_expectations;
     let first = sweep.expect.first()?;
-    if !is_alone || sweep.expect.len() != sweep.settings.len() {
+    if !is_sole_expectation || sweep.expect.len() != sweep.settings.len() {
         return None;
     }
     let names = sweep.expect.iter().map(|verdict| {
@@ -112,66 +113,65 @@ fn of_step(held: bool) -> Verdict {
     if held { Verdict::Held } else { Verdict::Broken }
 }
 
-/// The exit status in words; `None` if nothing was tested.
-fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
+/// Describes the exit status. Returns `None` if nothing was tested.
+fn verdict(status: Status, verdicts: &[Verdict], untested: usize) -> Ruling {
     let worst = match status {
-        Status::Passed if all.is_empty() => return None,
+        Status::Passed if verdicts.is_empty() => return None,
         Status::Passed if untested > 0 => {
-            let rest = if untested < all.len() {
-                format!(", {} passed", with_commas((all.len() - untested) as u64))
+            let rest = if untested < verdicts.len() {
+                format!(", {} passed", with_commas((verdicts.len() - untested) as u64))
             } else {
                 String::new()
             };
             let untested = with_commas(untested as u64);
-            let all = pluralize(all.len(), "expectation");
-            return Some((Verdict::NotJudged, format!("{untested} of {all} not tested{rest}")));
+            let total = pluralize(verdicts.len(), "expectation");
+            return Some((Verdict::NotJudged, format!("{untested} of {total} not tested{rest}")));
         }
         Status::Passed => Verdict::Held,
         Status::Inconclusive => Verdict::NotJudged,
         Status::Violated => Verdict::Broken,
         Status::Failed => return Some((Verdict::Broken, "the program or a policy failed in a run".into())),
     };
-    let text = match all.iter().filter(|verdict| **verdict == worst).count() {
+    let text = match verdicts.iter().filter(|verdict| **verdict == worst).count() {
         0 => status.to_string(),
-        such => format!("{} of {} {status}", with_commas(such as u64), pluralize(all.len(), "expectation")),
+        count => format!("{} of {} {status}", with_commas(count as u64), pluralize(verdicts.len(), "expectation")),
     };
     Some((worst, text))
 }
 
-/// Without a verdict, the first line of `ran` takes its place. Returns how many lines of `ran` it has printed.
-fn first_line(out: &mut String, name: &str, ruling: Ruling, ran: &[String], width: usize) -> usize {
-    let Some((verdict, text)) = ruling else {
-        if let Some(facts) = ran.first() {
+/// Writes the headline, or the first setup line if there is none. Returns the number of setup lines written.
+fn first_line(out: &mut String, name: &str, headline: Ruling, setup_lines: &[String], width: usize) -> usize {
+    let Some((verdict, text)) = headline else {
+        if let Some(facts) = setup_lines.first() {
             phrases(out, "", &format!("{name}: {facts}"), width, BOLD);
         }
         return 1;
     };
-    let (color, mark) = sign(verdict);
-    paragraph(out, &format!("{color}{mark}{RESET} "), 2, &format!("{name}: {text}"), width, BOLD);
+    let (color, symbol) = sign(verdict);
+    paragraph(out, &format!("{color}{symbol}{RESET} "), 2, &format!("{name}: {text}"), width, BOLD);
     0
 }
 
-/// Writes what the scenario says of itself, and the lines that say what ran.
-/// The first line of the screen already has `printed` of them.
-pub(super) fn what_ran(out: &mut String, about: &str, ran: &[String], printed: usize, width: usize) {
-    if !about.is_empty() {
-        paragraph(out, "  ", 2, about, width, "");
+/// Writes the scenario's description and the setup lines. The headline already includes `printed` of them.
+pub(super) fn what_ran(out: &mut String, description: &str, setup_lines: &[String], printed: usize, width: usize) {
+    if !description.is_empty() {
+        paragraph(out, "  ", 2, description, width, "");
     }
     if printed == 0
-        && let Some(facts) = ran.first()
+        && let Some(facts) = setup_lines.first()
     {
         phrases(out, "  ", facts, width, "");
     }
-    for line in ran.iter().skip(1) {
+    for line in setup_lines.iter().skip(1) {
         paragraph(out, "  ", 4, line, width, "");
     }
 }
 
-/// Writes a paragraph whose lines end between its short phrases.
-fn phrases(out: &mut String, begins: &str, text: &str, width: usize, style: &str) {
-    let whole =
+/// Writes a paragraph without breaking lines inside its short comma-separated phrases.
+fn phrases(out: &mut String, prefix: &str, text: &str, width: usize, style: &str) {
+    let keep_together =
         |phrase: &str| if phrase.len() < width / 2 { phrase.replace(' ', NO_BREAK_SPACE) } else { phrase.into() };
     let mut lines = String::new();
-    paragraph(&mut lines, begins, 2, &text.split(", ").map(whole).collect::<Vec<_>>().join(", "), width, style);
+    paragraph(&mut lines, prefix, 2, &text.split(", ").map(keep_together).collect::<Vec<_>>().join(", "), width, style);
     out.push_str(&lines.replace(NO_BREAK_SPACE, " "));
 }

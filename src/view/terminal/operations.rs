@@ -1,4 +1,4 @@
-//! The table of the operations of one run: counts and percentiles, in total and before, during and after faults.
+//! Renders a run's operations table: counts and percentiles, overall and before, during and after faults.
 
 use std::fmt::Write;
 
@@ -10,18 +10,18 @@ use crate::results::overview::{OperationRow, RunOverview, STATS};
 use crate::results::summary::{SummaryOfRun, Value};
 use crate::view::percentile::WITH_FAILURES;
 
-/// A row for each kind of operation, and below it one for each phase of a run with faults.
+/// Writes one row per operation kind, followed by one per phase if the run has faults.
 pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOverview, width: usize) {
     let RunOverview { operations: rows, during, sample, .. } = overview;
     if rows.is_empty() {
         return;
     }
     let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"].map(String::from);
-    let mut shown = table(if *sample > 1 { &header[..3] } else { &header[..] });
+    let mut output = table(if *sample > 1 { &header[..3] } else { &header[..] });
     let lines: Vec<_> =
         rows.chunk_by(|_, next| next.ok_only).flat_map(|pair| lines(run, &pair[0], pair.get(1))).collect();
-    shown.add_rows(&lines);
-    let _ = write!(out, "\n{}", align(&mut shown, 1));
+    output.add_rows(&lines);
+    let _ = write!(out, "\n{}", align(&mut output, 1));
     let notes = [
         (!during.is_empty(), format!("during: {during}; operations count in the phase in which they began")),
         (
@@ -46,7 +46,7 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
     }
 }
 
-/// A line with the latencies of successes, and a second line that includes failures if they change any latency.
+/// Returns a row with the latencies of successes, and a second that includes failures if they change any latency.
 fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>) -> Vec<Vec<String>> {
     let (label, indent, metrics) = match row.phase.as_str() {
         "" => (row.op.clone(), "  ", Some(&run.metrics)),
@@ -54,26 +54,28 @@ fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>)
     };
     let op = MetricOp::ALL.iter().find(|op| op.word() == row.op);
     let measured = |stat| metrics?.get(&Metric::LatencyOk(*op?, stat).column())?.number();
-    let all = latencies(row);
-    let plain = match ok_only {
+    let with_failures = latencies(row);
+    let successes_only = match ok_only {
         Some(successes) => latencies(successes),
-        None if row.success == 1.0 => all.clone(),
-        None => {
-            STATS.into_iter().take(all.len()).map(|stat| measured(stat).map_or("–".into(), compact_number)).collect()
-        }
+        None if row.success == 1.0 => with_failures.clone(),
+        None => STATS
+            .into_iter()
+            .take(with_failures.len())
+            .map(|stat| measured(stat).map_or("–".into(), compact_number))
+            .collect(),
     };
 
-    let do_failures_matter = plain != all;
-    let mut lines = vec![[vec![label, with_commas(row.count), percent(row.success)], plain].concat()];
+    let do_failures_matter = successes_only != with_failures;
+    let mut lines = vec![[vec![label, with_commas(row.count), percent(row.success)], successes_only].concat()];
     if do_failures_matter {
-        lines.push([vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], all].concat());
+        lines.push([vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], with_failures].concat());
     }
     lines
 }
 
 fn latencies(row: &OperationRow) -> Vec<String> {
-    let latency = |(at, latency): (usize, &Value)| match latency.number() {
-        Some(least) if row.lower_bounds.contains(&at) => format!("≥ {}", compact_number(least)),
+    let latency = |(index, latency): (usize, &Value)| match latency.number() {
+        Some(lower_bound) if row.lower_bounds.contains(&index) => format!("≥ {}", compact_number(lower_bound)),
         number => number.map_or("–".into(), compact_number),
     };
     row.latencies_ms.iter().enumerate().map(latency).collect()

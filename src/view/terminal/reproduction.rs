@@ -1,4 +1,4 @@
-//! The verdict of a replay of all runs of stored results.
+//! Renders the verdict after replaying all runs of stored results.
 
 use crate::campaign::Status;
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
@@ -10,27 +10,27 @@ use crate::measure::humanize::{pluralize, truncated_list, with_commas};
 use crate::results::compare::files::{Difference, Differences};
 use crate::scenario::text::escape_control_chars;
 
-/// The most runs, and the most values, that the short screen lists.
+/// The maximum number of runs or values listed in the short output.
 const LISTED_MAX: usize = 5;
 
-/// What a replay of all runs has found.
+/// The outcome of replaying all runs of one result.
 pub(crate) struct Reproduction {
     pub runs: usize,
-    /// The setting and the seed of each run that has another digest now.
+    /// The setting and seed of each run whose digest has changed.
     pub other_runs: Vec<(u32, u64)>,
-    /// Another build may measure the same run differently, so its numbers do not decide.
+    /// Another build may measure the same run differently, so its values do not affect the verdict.
     pub is_same_build: bool,
     pub differences: Differences,
-    /// The stored files that the replay has no counterpart of.
+    /// The stored files that have no counterpart in the replay.
     pub left_out: Vec<String>,
     pub caveats: Vec<String>,
 }
 
-/// The replays of all results of a directory.
+/// The replays of all results in a directory.
 pub(crate) struct Replays {
     /// The directories of the finished results.
     names: Vec<String>,
-    /// In their order. A replay that was stopped has fewer.
+    /// In the order of `names`. Shorter if the replay was interrupted.
     found: Vec<Reproduction>,
     omissions: Vec<Omission>,
 }
@@ -40,11 +40,11 @@ impl Replays {
         Replays { names, found: Vec::new(), omissions }
     }
 
-    pub fn add(&mut self, found: Reproduction) {
-        self.found.push(found);
+    pub fn add(&mut self, reproduction: Reproduction) {
+        self.found.push(reproduction);
     }
 
-    /// How many results were not reproduced, have not finished, were not replayed, and were reproduced.
+    /// Counts the results that were not reproduced, unfinished, not replayed, and reproduced.
     fn counts(&self) -> [usize; 4] {
         let confirmed = self.found.iter().filter(|replay| replay.is_confirmed()).count();
         let unfinished = self.omissions.iter().filter(|omission| omission.excuse == Excuse::None).count();
@@ -64,19 +64,19 @@ impl Replays {
         let counts = self.counts();
         let is_suite = counts.iter().sum::<usize>() > 1;
         if is_suite {
-            let (color, mark) = sign(match self.status() {
+            let (color, symbol) = sign(match self.status() {
                 Status::Passed => Verdict::Held,
                 Status::Inconclusive => Verdict::NotJudged,
                 Status::Violated | Status::Failed => Verdict::Broken,
             });
             let parts = counts.into_iter().zip(["not reproduced", "unfinished", "not replayed", "reproduced"]);
-            let parts = parts.filter(|(number, _)| *number > 0).map(|(number, words)| format!("{number} {words}"));
+            let parts = parts.filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}"));
             let text =
                 format!("{}: {}.", pluralize(counts.iter().sum::<usize>(), "result"), Vec::from_iter(parts).join(", "));
-            paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
+            paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
         }
-        for (name, found) in self.names.iter().zip(&self.found) {
-            out += &found.screen(is_suite.then_some(name), has_details, width);
+        for (name, reproduction) in self.names.iter().zip(&self.found) {
+            out += &reproduction.screen(is_suite.then_some(name), has_details, width);
         }
         super::omissions(&mut out, &self.omissions, width);
         out
@@ -91,37 +91,39 @@ impl Reproduction {
     fn verdict(&self) -> String {
         let runs = pluralize(self.runs, "run");
         let numbers = pluralize(self.differences.numbers, "number");
-        let differ = match self.differences.list.len() {
+        let difference = match self.differences.list.len() {
             1 => "1 value differs".into(),
-            many => format!("{} values differ", with_commas(many as u64)),
+            count => format!("{} values differ", with_commas(count as u64)),
         };
         match self.other_runs.len() {
             0 if self.differences.list.is_empty() => format!("Reproduced: the digests of {runs} and all {numbers}."),
-            0 if self.is_same_build => format!("Not reproduced: the digests of {runs} are the same, but {differ}."),
-            0 => format!("Reproduced: the digests of {runs}. {differ}, which another build may measure differently."),
-            other => format!("Not reproduced: another digest in {} of {runs}.", with_commas(other as u64)),
+            0 if self.is_same_build => format!("Not reproduced: the digests of {runs} are the same, but {difference}."),
+            0 => {
+                format!("Reproduced: the digests of {runs}. {difference}, which another build may measure differently.")
+            }
+            count => format!("Not reproduced: another digest in {} of {runs}.", with_commas(count as u64)),
         }
     }
 
-    /// `name` stands before the verdict if several results are replayed.
+    /// Renders the verdict and differences. `name` precedes the verdict if several results are replayed.
     fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
-        let (color, mark) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
+        let (color, symbol) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
         let mut out = String::new();
         let name = name.map_or(String::new(), |name| format!("{}: ", escape_control_chars(name)));
-        paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
+        paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
 
         let mut lines: Vec<_> =
             self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")).collect();
-        // The numbers of other runs differ as a matter of course.
+        // Runs with different digests are expected to have different values.
         if self.other_runs.is_empty() {
             for Difference { place, stored, now } in &self.differences.list {
                 lines.push(format!("{place}: stored {stored}, now {now}"));
             }
         }
-        let most = if has_details { usize::MAX } else { LISTED_MAX };
-        lines.iter().take(most).for_each(|line| _ = writeln!(out, "    {}", escape_control_chars(line)));
-        if lines.len() > most {
-            _ = writeln!(out, "    and {} more, with --details", with_commas((lines.len() - most) as u64));
+        let limit = if has_details { usize::MAX } else { LISTED_MAX };
+        lines.iter().take(limit).for_each(|line| _ = writeln!(out, "    {}", escape_control_chars(line)));
+        if lines.len() > limit {
+            _ = writeln!(out, "    and {} more, with --details", with_commas((lines.len() - limit) as u64));
         }
 
         for caveat in &self.caveats {

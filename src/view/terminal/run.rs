@@ -1,4 +1,4 @@
-//! The screen of a run: the verdict, what ran, what the clients saw, the mechanisms, the violations and the warnings.
+//! Renders a run: its verdict, setup, client outcomes, mechanisms, violations and warnings.
 
 use std::fmt::Write;
 
@@ -15,7 +15,7 @@ use crate::view::caveats::Caveats;
 use crate::view::form::{self, Contents};
 use crate::view::topics;
 
-/// The most steps of one outcome that a screen lists.
+/// The maximum number of steps listed per outcome.
 const LISTED_MAX: usize = 10;
 
 /// Renders one run `width` columns wide.
@@ -35,20 +35,20 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
         let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
         paragraph(&mut out, "  ", 2, text, width, "");
     }
-    let seen = form::by_phase::run_sheet(run, if is_detailed { Contents::All } else { Contents::Usual });
+    let outcomes = form::by_phase::run_sheet(run, if is_detailed { Contents::All } else { Contents::Usual });
     script::lines(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
-    sheet::write(&mut out, &seen, width);
+    sheet::write(&mut out, &outcomes, width);
     if let Some(sentence) = facts::recovery(run) {
         paragraph(&mut out, "  ", 2, &sentence, width, "");
     }
     if is_detailed && let Some(overview) = &run.overview {
         operations(&mut out, run, overview, width);
     }
-    let mut shown: Vec<_> = seen.columns.into_iter().flat_map(|column| column.queries).collect();
-    // What `--show` asks for gets its line, also if the table has it.
-    let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
-    facts::write(&mut out, &asked, width);
+    let mut displayed: Vec<_> = outcomes.columns.into_iter().flat_map(|column| column.queries).collect();
+    // Metrics requested with `--show` get a line even if the table has them.
+    let requested = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &displayed } else { &[] });
+    facts::write(&mut out, &requested, width);
     settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
     if is_detailed {
         settings::zero_note(&mut out, &run.columns, width);
@@ -60,14 +60,14 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
         let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
     }
     steps(&mut out, run, verbosity, width);
-    shown.extend(run.columns.iter().filter_map(|column| column.query()).chain(facts::queries(run)));
-    expectations::of_run(&mut out, run, &shown, verbosity, width);
+    displayed.extend(run.columns.iter().filter_map(|column| column.query()).chain(facts::queries(run)));
+    expectations::of_run(&mut out, run, &displayed, verbosity, width);
     unasserted(&mut out, run, width);
     notes::write(&mut out, &Caveats::of_run(run), verbosity, width);
     super::without_gaps(&out) + &format!("{DIM}digest {}{RESET}\n", run.digest)
 }
 
-/// What the clients of a run saw and its mechanisms did, without styles, for a report.
+/// Renders a run's client outcomes and mechanism activity for a report, without styles.
 pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
     let mut out = String::new();
     sheet::write(&mut out, &form::by_phase::run_sheet(run, Contents::Usual), width);
@@ -78,7 +78,7 @@ pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
     super::without_gaps(&super::unstyled(&out))
 }
 
-/// The heading of a replay whose digest is compared with a stored digest or with one that the user expects.
+/// Renders the heading of a replay whose digest is compared with a stored or user-supplied digest.
 pub fn replayed(
     digest: u128,
     stored: Option<u128>,
@@ -97,9 +97,9 @@ pub fn replayed(
         (None, Some(_)) => (Verdict::Held, "Reproduced: the replay has the expected digest.".into()),
         (None, None) => return String::new(),
     };
-    let (color, mark) = sign(verdict);
+    let (color, symbol) = sign(verdict);
     let mut out = String::new();
-    paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
+    paragraph(&mut out, &format!("{color}{symbol}{RESET} "), 2, &text, width, BOLD);
     for text in caveats {
         paragraph(&mut out, "  ", 2, text, width, YELLOW);
     }
@@ -108,38 +108,38 @@ pub fn replayed(
 
 fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
     let overview = run.overview.as_ref();
-    let about = [
+    let parts = [
         Some(pluralize(run.nodes.0.len(), "node")),
         overview.map(|overview| pluralize(overview.sessions, "session")),
         Some(format!("{} of virtual time", duration_ms(run.virtual_ms))),
         overview.map(|overview| pluralize(overview.events, "event")),
     ];
-    paragraph(out, "  ", 2, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
+    paragraph(out, "  ", 2, &parts.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
 }
 
 /// Writes the verdicts on steps. If the script is already displayed, only the reasons of failed steps are written.
 pub(super) fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usize) {
-    let with = |held: Option<bool>| {
+    let steps_with = |held: Option<bool>| {
         run.steps.iter().filter(move |step| step.held == held && (run.script.is_empty() || held == Some(false)))
     };
-    let most = verbosity.item_limit(LISTED_MAX);
-    let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
+    let limit = verbosity.item_limit(LISTED_MAX);
+    let passed: Vec<&str> = steps_with(Some(true)).map(|step| step.step.as_str()).collect();
     if !passed.is_empty() && verbosity == Verbosity::Details {
         let text = if let [only] = passed[..] {
             step_label(only, &[])
         } else {
-            format!("steps {}", truncated_list(passed, most))
+            format!("steps {}", truncated_list(passed, limit))
         };
         paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
-    for step in with(Some(false)).take(most) {
+    for step in steps_with(Some(false)).take(limit) {
         let text = format!("{}: {}", step_label(&step.step, &run.script), step.broken.join("; "));
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
-    if let more @ 1.. = with(Some(false)).skip(most).count() {
-        let _ = writeln!(out, "  {RED}✗{RESET} and {}", pluralize(more, "more step"));
+    if let omitted_count @ 1.. = steps_with(Some(false)).skip(limit).count() {
+        let _ = writeln!(out, "  {RED}✗{RESET} and {}", pluralize(omitted_count, "more step"));
     }
-    for step in with(None).filter(|step| step.inspects) {
+    for step in steps_with(None).filter(|step| step.inspects) {
         let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));
         paragraph(
             out,

@@ -1,4 +1,4 @@
-//! A short script on a screen: a line for each step, with what it returned.
+//! Renders a short script, with one line per step and its result.
 
 use std::fmt::Write;
 
@@ -9,15 +9,22 @@ use crate::measure::humanize::timestamp;
 use crate::results::summary::SummaryOfSweep;
 use crate::results::summary::script::ScriptLine;
 
-pub(super) fn lines(out: &mut String, all: &[&ScriptLine], width: usize) {
-    let at = |line: &ScriptLine| timestamp(SimTime((line.at_ms * 1e6).round() as u64));
-    let times = all.iter().map(|line| columns(&at(line))).max().unwrap_or(0);
-    for line in all {
-        let (color, mark) =
+pub(super) fn lines(out: &mut String, steps: &[&ScriptLine], width: usize) {
+    let format_time = |line: &ScriptLine| timestamp(SimTime((line.at_ms * 1e6).round() as u64));
+    let time_width = steps.iter().map(|line| columns(&format_time(line))).max().unwrap_or(0);
+    for line in steps {
+        let (color, symbol) =
             line.held.map_or(("", " "), |held| sign(if held { Verdict::Held } else { Verdict::Broken }));
         let text =
             if line.result.is_empty() { line.action.clone() } else { format!("{} → {}", line.action, line.result) };
-        paragraph(out, &format!("  {color}{mark}{RESET} {:>times$}  ", at(line)), times + 8, &text, width, "");
+        paragraph(
+            out,
+            &format!("  {color}{symbol}{RESET} {:>time_width$}  ", format_time(line)),
+            time_width + 8,
+            &text,
+            width,
+            "",
+        );
     }
 }
 
@@ -28,12 +35,12 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
         // A list of differences cannot show a step that is missing, or one that has moved past another.
         let has_same_steps = first.iter().map(|line| &line.step).eq(setting.script.iter().map(|line| &line.step));
         let differing: Vec<_> = setting.script.iter().filter(|line| !has_same_steps || !first.contains(line)).collect();
-        let which = match differing.len() {
+        let suffix = match differing.len() {
             0 => ": as in the first setting",
-            some if some < setting.script.len() => ", where it differs from the first setting:",
+            count if count < setting.script.len() => ", where it differs from the first setting:",
             _ => ":",
         };
-        paragraph(out, "  ", 2, &format!("{}{which}", setting.name), width, BOLD);
+        paragraph(out, "  ", 2, &format!("{}{suffix}", setting.name), width, BOLD);
         lines(out, &differing, width);
         first = if first.is_empty() { &setting.script } else { first };
     }

@@ -1,4 +1,4 @@
-//! The numbers that a scenario names beside what the clients saw: those of `show`, of bounds, and of mechanisms.
+//! Renders the metrics that accompany the client outcomes: those from `show`, bounds and mechanisms.
 
 use super::headings::Headings;
 use super::{align, columns, paragraph, sheet, table as plain_table};
@@ -24,53 +24,53 @@ use crate::view::replicas::load_ends_in_fault;
 
 const ENDLESS_FAULT: &str = "the time to sync leaves out a fault that does not end";
 
-/// Whether `show` names the numbers of the table.
+/// Returns whether `show` selects the table's metrics.
 pub(super) fn has_own_table(sweep: &SummaryOfSweep) -> bool {
     sweep.has_show && sweep.columns.iter().any(|column| column.asked)
 }
 
-/// The columns of `show`, of bounds and of a precision, and those of the mechanisms unless `show` replaces them.
+/// Returns the columns from `show`, bounds and `--precision`, plus the mechanism columns unless `show` replaces them.
 fn named(sweep: &SummaryOfSweep) -> Vec<&Column> {
-    // Early formats have no histograms of phases, so their own columns have the only latencies.
+    // Early formats have no per-phase histograms, so their stored columns hold the only latencies.
     let lacks_latencies = sweep
         .outcomes
         .iter()
         .flat_map(|outcome| &outcome.operations)
         .all(|operations| operations.latencies_ms.is_empty());
 
-    let mut all = Vec::new();
+    let mut selected = Vec::new();
     for column in sweep.columns.iter().filter(|column| !column.is_hidden) {
         let is_bounded = column.limit.is_some() && (sweep.answer.is_some() || !has_own_table(sweep));
         let is_only_latency = lacks_latencies && !has_own_table(sweep) && Percentile::in_table(column).is_some();
         if column.asked || is_bounded || is_only_latency || column.average == Average::Precise {
-            all.push(column);
+            selected.push(column);
         }
     }
     if !has_own_table(sweep) {
         let ends_in_fault = load_ends_in_fault(&sweep.outcomes, sweep.setup.as_ref());
         for column in &sweep.mechanisms {
             let is_detail = column.is_recovery_time() && !column.leads && ends_in_fault;
-            if !is_detail && all.iter().all(|known| known.query() != column.query()) {
-                all.push(column);
+            if !is_detail && selected.iter().all(|known| known.query() != column.query()) {
+                selected.push(column);
             }
         }
     }
-    all
+    selected
 }
 
-/// Whether a column was asked for, or measures a mechanism that an axis varies.
+/// Returns whether a column was requested, or measures a mechanism that an axis varies.
 fn leads(sweep: &SummaryOfSweep, column: &Column) -> bool {
     column.asked || sweep.mechanisms.iter().any(|mechanism| mechanism.leads && mechanism.query() == column.query())
 }
 
-/// Whether any columns come before the latencies.
+/// Returns whether any columns precede the latencies.
 pub(super) fn has_leading_columns(sweep: &SummaryOfSweep) -> bool {
     named(sweep).iter().any(|column| leads(sweep, column))
 }
 
-/// Writes the table of several settings, and returns the names of its numbers.
+/// Writes the table for several settings, and returns its metrics.
 pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents, width: usize) -> Vec<Query> {
-    // The details have a table of all columns, and a script shows all that its clients saw.
+    // The detailed output has a table of all columns, and a script already shows all client outcomes.
     let added: Vec<_> = named(sweep)
         .into_iter()
         .filter(|column| contents != Contents::All && (column.asked || !sweep.is_script()))
@@ -78,7 +78,7 @@ pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents
     write(out, sweep, sweep_sheet(sweep, contents), &added, contents, width)
 }
 
-/// Writes the columns that were asked for, beside a grid or another table of what the clients saw.
+/// Writes the requested columns, to accompany a grid or another table of client outcomes.
 pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
     let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
     let wanted: Vec<_> = named(sweep).into_iter().filter(is_wanted).collect();
@@ -95,24 +95,24 @@ pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanism
 
 /// Writes every stored column for every setting.
 pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
-    let mut all: Vec<_> = sweep.columns.iter().filter(|column| !column.is_hidden).collect();
+    let mut all_columns: Vec<_> = sweep.columns.iter().filter(|column| !column.is_hidden).collect();
     for column in &sweep.mechanisms {
-        if all.iter().all(|known| known.query() != column.query()) {
-            all.push(column);
+        if all_columns.iter().all(|known| known.query() != column.query()) {
+            all_columns.push(column);
         }
     }
     let mut sheet = numbered_sheet(sweep);
-    let headings = Headings::new(sweep, &all, false);
-    sheet.columns = all.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
-    sheet.legend = notes(sweep, &sheet, &all, &headings);
-    if all.is_empty() {
+    let headings = Headings::new(sweep, &all_columns, false);
+    sheet.columns = all_columns.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
+    sheet.legend = notes(sweep, &sheet, &all_columns, &headings);
+    if all_columns.is_empty() {
         sheet.legend.push("summary.csv has the numbers of each setting".into());
     }
     sheet::write(out, &sheet, width);
-    settle_notes(out, &all, width);
+    settle_notes(out, &all_columns, width);
 }
 
-/// Adds columns to a sheet, in the place of any that has the same numbers, and writes it.
+/// Adds columns to a sheet, replacing any with the same metrics, and writes it.
 fn write(
     out: &mut String,
     sweep: &SummaryOfSweep,
@@ -156,8 +156,8 @@ fn write(
         sheet.legend.clear();
     }
     if !sheet.columns.is_empty() || grids.is_some() {
-        let more = notes(sweep, &sheet, added, &headings);
-        sheet.legend.extend(more);
+        let extra_notes = notes(sweep, &sheet, added, &headings);
+        sheet.legend.extend(extra_notes);
     }
     let table =
         if contents == Contents::All { sheet::table(&sheet, width) } else { compact_table(sweep, &sheet, width) };
@@ -189,50 +189,51 @@ fn compact_table(sweep: &SummaryOfSweep, sheet: &Sheet, width: usize) -> String 
 }
 
 /// Inserts the columns of the rarer harms at `place`, unless they would make the table longer than their sentences do.
-fn add_rarer_harms(sheet: &mut Sheet, mut place: usize, width: usize) {
+fn add_rarer_harms(sheet: &mut Sheet, mut position: usize, width: usize) {
     let mut sentences = Vec::new();
     for (column, sentence) in std::mem::take(&mut sheet.rarer) {
         let lines = sheet::table(sheet, width).lines().count();
-        sheet.columns.insert(place, column);
+        sheet.columns.insert(position, column);
         if sheet::table(sheet, width).lines().count() > lines + 1 {
-            sheet.columns.remove(place);
+            sheet.columns.remove(position);
             sentences.push(sentence);
         } else {
-            place += 1;
+            position += 1;
         }
     }
     sheet.findings.harms.splice(..0, sentences);
 }
 
-/// How the runs were aggregated, and the texts in the cells that do not explain themselves.
+/// Explains how the runs were aggregated, and any cell texts that are not self-explanatory.
 fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, added: &[&Column], headings: &Headings<'_>) -> Vec<String> {
     let cells = added.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
     let cells = Vec::from_iter(cells);
-    let has = |gap: Gap| cells.iter().any(|cell| cell.value == Err(gap));
+    let has_gap = |gap: Gap| cells.iter().any(|cell| cell.value == Err(gap));
     let has_never = sheet
         .columns
         .iter()
         .filter(|column| added.iter().all(|stored| stored.query().as_ref() != column.queries.first()));
     let has_never = has_never.flat_map(|column| &column.cells).any(|cell| cell == legend::GUARANTEED_CELL)
         || cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed));
-    let all = [
-        (has(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
-        (has(Gap::TooFewSamples), "too few: needs more samples"),
+    let candidates = [
+        (has_gap(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
+        (has_gap(Gap::TooFewSamples), "too few: needs more samples"),
         (has_never, legend::NEVER),
         (omits_a_fault(sweep, added), ENDLESS_FAULT),
     ];
-    let words = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.to_string());
-    headings.note(added).into_iter().chain(words).collect()
+    let texts = candidates.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_string());
+    headings.note(added).into_iter().chain(texts).collect()
 }
 
-/// Whether a time until the replicas are in sync would be taken for the state in which the runs end.
+/// Returns whether a sync time omits a fault that never ends, and could be mistaken for the runs' final state.
 fn omits_a_fault(sweep: &SummaryOfSweep, columns: &[&Column]) -> bool {
     sweep.setup.as_ref().is_some_and(|setup| setup.has_endless_fault)
         && columns.iter().any(|column| column.is_recovery_time())
 }
 
 fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings: &Headings<'_>) -> SheetColumn {
-    let cells = sheet.rows.iter().map(|row| row.setting.map(|at| cell(sweep, column, at)).unwrap_or_default());
+    let cells =
+        sheet.rows.iter().map(|row| row.setting.map(|setting| cell(sweep, column, setting)).unwrap_or_default());
     SheetColumn {
         name: headings.lines(column, !has_units(sweep, column)),
         cells: cells.collect(),
@@ -241,21 +242,21 @@ fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings
     }
 }
 
-/// Whether each cell has its unit, because the times of a mechanism range from milliseconds to hours.
+/// Returns whether each cell carries its unit, because mechanism durations range from milliseconds to hours.
 fn has_units(sweep: &SummaryOfSweep, column: &Column) -> bool {
-    let is_of_a_mechanism = sweep.mechanisms.iter().any(|mechanism| std::ptr::eq(mechanism, column));
+    let is_mechanism_metric = sweep.mechanisms.iter().any(|mechanism| std::ptr::eq(mechanism, column));
     sweep.settings.len() > 1 && is_time_of_a_topic(column)
-        || is_of_a_mechanism && unit(column) == Unit::Ms && Percentile::in_table(column).is_none()
+        || is_mechanism_metric && unit(column) == Unit::Ms && Percentile::in_table(column).is_none()
 }
 
-/// A time with a bound has the digits that the bound needs, in milliseconds.
+/// Excludes durations with a bound, which are shown in milliseconds with the precision that the bound needs.
 fn is_time_of_a_topic(column: &Column) -> bool {
     let Some(metric) = Metric::from_path(&column.of) else { return false };
-    let is_of_a_topic = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());
-    is_of_a_topic && metric.unit() == Unit::Ms && column.asked && column.limit.is_none()
+    let is_topic_metric = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());
+    is_topic_metric && metric.unit() == Unit::Ms && column.asked && column.limit.is_none()
 }
 
-/// A grid of one metric, with one axis across and the other axes in the rows; `None` if no such grid fits a screen.
+/// Renders one metric as a grid, with one axis across and the others in rows. Returns `None` if no such grid fits.
 fn grid(sweep: &SummaryOfSweep, column: &Column, headings: &Headings<'_>, width: usize) -> Option<String> {
     if sweep.axes.len() < 2 {
         return None;
@@ -266,19 +267,19 @@ fn grid(sweep: &SummaryOfSweep, column: &Column, headings: &Headings<'_>, width:
     grids.find(|grid| grid.lines().all(|line| columns(line) <= width))
 }
 
-/// A grid with a column for each value of `across`, unless it has too many rows for a screen.
+/// Renders a grid with one column per value of `across`, unless it has too many rows for a screen.
 fn grid_across(
     sweep: &SummaryOfSweep,
     column: &Column,
     headings: &Headings<'_>,
     across: &AxisOfSweep,
 ) -> Option<String> {
-    let others: Vec<_> = sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name).collect();
-    let mut header: Vec<_> = others.iter().map(|name| written_name(name).to_string()).collect();
+    let other_axes: Vec<_> = sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name).collect();
+    let mut header: Vec<_> = other_axes.iter().map(|name| written_name(name).to_string()).collect();
     header.extend(across.values.iter().map(|value| format!("{}={value}", written_name(&across.name))));
     let mut rows: Vec<Vec<String>> = Vec::new();
     for setting in &sweep.settings {
-        let key: Vec<_> = others.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()).collect();
+        let key: Vec<_> = other_axes.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()).collect();
         let row = rows.iter().position(|row| row.starts_with(&key)).unwrap_or(rows.len());
         if row >= SETTINGS_ON_A_SCREEN {
             return None;
@@ -286,18 +287,23 @@ fn grid_across(
         if row == rows.len() {
             rows.push([key, vec!["skipped".into(); across.values.len()]].concat());
         }
-        let at = across.values.iter().position(|value| setting.values.get(&across.name) == Some(value))?;
-        rows[row][others.len() + at] = cell(sweep, column, setting.setting);
+        let index = across.values.iter().position(|value| setting.values.get(&across.name) == Some(value))?;
+        rows[row][other_axes.len() + index] = cell(sweep, column, setting.setting);
     }
     let heading = headings.lines(column, !has_units(sweep, column)).join(" ");
-    Some(format!("  {heading}\n{}", align(plain_table(&header).add_rows(rows), others.len())))
+    Some(format!("  {heading}\n{}", align(plain_table(&header).add_rows(rows), other_axes.len())))
 }
 
-/// Writes the numbers that a sweep of one setting names, one on each line, and returns their names.
-pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[Query], width: usize) -> Vec<Query> {
-    let asked: Vec<_> = named(sweep)
+/// Writes the metrics of a single-setting sweep, one per line, and returns them.
+pub(super) fn lines_of_sweep(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    displayed: &[Query],
+    width: usize,
+) -> Vec<Query> {
+    let requested: Vec<_> = named(sweep)
         .into_iter()
-        .filter(|column| (column.asked || !sweep.is_script()) && is_new(column, shown))
+        .filter(|column| (column.asked || !sweep.is_script()) && is_new(column, displayed))
         .collect();
     let line = |column: &&Column| {
         let runs = sweep.settings[0].runs;
@@ -315,45 +321,46 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
         };
         (label, value + &remark)
     };
-    super::facts::write(out, &asked.iter().map(line).collect::<Vec<_>>(), width);
-    if omits_a_fault(sweep, &asked) {
+    super::facts::write(out, &requested.iter().map(line).collect::<Vec<_>>(), width);
+    if omits_a_fault(sweep, &requested) {
         paragraph(out, "  ", 2, ENDLESS_FAULT, width, super::DIM);
     }
-    settle_notes(out, &asked, width);
-    asked.iter().filter_map(|column| column.query()).collect()
+    settle_notes(out, &requested, width);
+    requested.iter().filter_map(|column| column.query()).collect()
 }
 
-/// The numbers that were asked of a single run, each with its name.
-pub(super) fn lines_of_run(all: &[Column], shown: &[Query]) -> Vec<(String, String)> {
-    all.iter()
-        .filter(|column| !column.is_hidden && is_new(column, shown))
+/// Returns the name and formatted value of each metric requested for a single run.
+pub(super) fn lines_of_run(stored_columns: &[Column], displayed: &[Query]) -> Vec<(String, String)> {
+    stored_columns
+        .iter()
+        .filter(|column| !column.is_hidden && is_new(column, displayed))
         .map(|column| (name(column), cell_with_unit(column, &column.cell(0), false)))
         .collect()
 }
 
-/// Whether a number is not among those `shown`, or has an interval that they lack.
-fn is_new(column: &Column, shown: &[Query]) -> bool {
-    column.average == Average::Precise || column.query().is_none_or(|query| !shown.contains(&query))
+/// Returns whether a metric is not yet `displayed`, or has an interval that the displayed value lacks.
+fn is_new(column: &Column, displayed: &[Query]) -> bool {
+    column.average == Average::Precise || column.query().is_none_or(|query| !displayed.contains(&query))
 }
 
 fn name(column: &Column) -> String {
     format!("{} {}", column.of, column.narrowed).trim_end().into()
 }
 
-fn cell_with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
-    let number = &|value: f64| if is_a_duration { duration_ms(value) } else { with_unit(value, unit(column)) };
-    let value = text(cell, number) + &in_brackets(cell, number);
+fn cell_with_unit(column: &Column, cell: &Cell, is_duration: bool) -> String {
+    let format_value = &|value: f64| if is_duration { duration_ms(value) } else { with_unit(value, unit(column)) };
+    let value = text(cell, format_value) + &in_brackets(cell, format_value);
     if value == NO_DATA { "no data".into() } else { value }
 }
 
-pub(super) fn settle_notes(out: &mut String, all: &[&Column], width: usize) {
-    let notes = all.iter().filter_map(|column| crate::view::place::settle_note(column));
+pub(super) fn settle_notes(out: &mut String, stored_columns: &[&Column], width: usize) {
+    let notes = stored_columns.iter().filter_map(|column| crate::view::place::settle_note(column));
     for note in notes {
         paragraph(out, "  ", 2, &note, width, super::DIM);
     }
 }
 
-/// Names the numbers of topics that have no column because they are zero.
+/// Lists the topic metrics that have no column because they are zero.
 pub(super) fn zero_note(out: &mut String, columns: &[Column], width: usize) {
     let zeros = crate::view::place::hidden_zeros(columns);
     if !zeros.is_empty() {
@@ -361,28 +368,28 @@ pub(super) fn zero_note(out: &mut String, columns: &[Column], width: usize) {
     }
 }
 
-/// The unit of a column. A column that names no metric holds the share of a harm.
+/// Returns a column's unit. A column that names no metric holds a harm's rate.
 fn unit(column: &Column) -> Unit {
     Metric::from_path(&column.of).map_or(Unit::Fraction, |metric| metric.unit())
 }
 
-/// A number without its unit, if the heading has that.
+/// Formats a cell, without its unit if the heading has that.
 fn cell(sweep: &SummaryOfSweep, column: &Column, setting: usize) -> String {
     let cell = sweep.cell(column, setting);
     let reach = column.cells.get(setting).and_then(|stored| stored.reach);
-    let number = |value: f64| match unit(column) {
+    let format_value = |value: f64| match unit(column) {
         _ if has_units(sweep, column) => duration_ms(value),
         Unit::Fraction => precise_percent(value),
         _ if value.abs() < 1.0 => compact_number(round_significant(value, 3)),
         _ => compact_number(value),
     };
     let with_digits = |value: f64| match (column.limit, unit(column), reach) {
-        _ if cell.value.is_err() => number(value),
+        _ if cell.value.is_err() => format_value(value),
         (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => distinct_from_limit(value, limit, unit),
         (Some(limit), ..) => distinct_from_limit(value, limit, Unit::Ratio),
         (_, _, Some(reach)) => format!("{} ±{}%", compact_number(value), round_significant(100.0 * reach, 2)),
         _ if column.average == Average::Precise => format!("{} ±∞", compact_number(value)),
-        _ => number(value),
+        _ => format_value(value),
     };
-    text(&cell, &with_digits) + &in_brackets(&cell, &number)
+    text(&cell, &with_digits) + &in_brackets(&cell, &format_value)
 }

@@ -1,4 +1,4 @@
-//! The screen of a sweep: the verdict, what ran, what the clients saw, the mechanisms, the violations and the warnings.
+//! Renders a sweep: its verdict, setup, client outcomes, mechanisms, violations and warnings.
 
 use std::fmt::Write;
 
@@ -20,15 +20,15 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     let mut out = String::new();
     first_lines(&mut out, sweep, is_choice, width);
     out.push('\n');
-    if let Some(found) = &sweep.answer {
-        answer::bounds(&mut out, sweep, found, is_choice, verbosity, width);
+    if let Some(recommendation) = &sweep.answer {
+        answer::bounds(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
-    if let Some(reached) = &sweep.precision {
-        answer::precision(&mut out, reached, width);
+    if let Some(precision) = &sweep.precision {
+        answer::precision(&mut out, precision, width);
     }
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
     script::of_sweep(&mut out, sweep, width);
-    // Grids show no intervals, which a precision asks for.
+    // Grids show no intervals, which `--precision` asks for.
     let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
     let tail_tables = form::tail::sweep_tables(sweep);
     let tail_leads = !tail_tables.is_empty() && !sweep.columns.iter().any(|column| column.asked);
@@ -36,22 +36,22 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
         super::tail::write(&mut out, &tail_tables, width);
         out.push('\n');
     }
-    let shown = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
+    let displayed = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
     if !tail_leads {
         super::tail::write(&mut out, &tail_tables, width);
     }
     out.push('\n');
-    if let Some(found) = &sweep.answer {
-        answer::others(&mut out, sweep, found, is_choice, verbosity, width);
+    if let Some(recommendation) = &sweep.answer {
+        answer::others(&mut out, sweep, recommendation, is_choice, verbosity, width);
     }
     if verbosity == Verbosity::Details {
         harms::write_details(&mut out, sweep, width);
         out.push('\n');
     }
     violated_steps(&mut out, sweep, verbosity, width);
-    // A choice has its own verdicts, and its other settings have too few seeds to be compared.
+    // `choose` has its own verdicts, and its other settings have too few seeds to compare.
     if !is_choice {
-        expectations::of_sweep(&mut out, sweep, &shown, verbosity, width);
+        expectations::of_sweep(&mut out, sweep, &displayed, verbosity, width);
     }
     if !is_choice && verbosity == Verbosity::Details {
         if sweep.expect.is_empty() && !sweep.has_step_expectations && !sweep.has_cases() {
@@ -65,7 +65,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     super::without_gaps(&out)
 }
 
-/// What the clients of a sweep saw, without styles, for a report.
+/// Renders a sweep's client outcomes for a report, without styles.
 pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, width: usize) -> String {
     let sweep = &*sweep.as_shown();
     let mut out = String::new();
@@ -74,14 +74,14 @@ pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, wi
     super::without_gaps(&super::unstyled(&out))
 }
 
-/// Writes the verdict, and what ran. An answer or the worst case is the verdict, or stands below it.
+/// Writes the verdict and the setup. A recommendation or the worst case either replaces the verdict or follows it.
 pub(super) fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
     let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
     let reservation = is_choice.then(|| crate::view::omissions::reservation(&sweep.left_out));
-    if let Some(found) = &sweep.answer {
-        answer::statement(&mut lead, found, reservation.as_deref(), width);
+    if let Some(recommendation) = &sweep.answer {
+        answer::statement(&mut lead, recommendation, reservation.as_deref(), width);
     }
     if let Some(text) = &worst {
         paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD);
@@ -89,13 +89,13 @@ pub(super) fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: b
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
         return opening::of_sweep(out, sweep, &lead, width);
     }
-    let mut ran = form::setup::sweep_lines(sweep);
-    ran[0].insert_str(0, &format!("{}: ", sweep.scenario));
+    let mut setup_lines = form::setup::sweep_lines(sweep);
+    setup_lines[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
-    opening::what_ran(out, if is_choice { "" } else { sweep.shown_about() }, &ran, 0, width);
+    opening::what_ran(out, if is_choice { "" } else { sweep.shown_about() }, &setup_lines, 0, width);
 }
 
-/// Writes what the clients saw, and the numbers that the scenario names. Returns the names of the numbers written.
+/// Writes the client outcomes and the scenario's named metrics. Returns the metrics written.
 fn numbers(
     out: &mut String,
     sweep: &SummaryOfSweep,
@@ -116,7 +116,7 @@ fn numbers(
         out.push_str(&grids_with_notes(sweep, grids, verbosity, width));
         out.push('\n');
     }
-    let shown = match verbosity {
+    let displayed = match verbosity {
         _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
         Verbosity::Answer if is_choice => {
             sheet::write(out, &best_setting_sheet(sweep), width);
@@ -127,12 +127,13 @@ fn numbers(
             let table = form::by_phase::setting_sheet(sweep, 0, contents);
             let mut phases = String::new();
             sheet::write(&mut phases, &table, width);
-            let shown: Vec<Query> = table.columns.into_iter().flat_map(|column| column.queries).collect();
-            // What `--show` asks for gets its line, also if the table has it.
+            let displayed: Vec<Query> = table.columns.into_iter().flat_map(|column| column.queries).collect();
+            // Metrics requested with `--show` get a line even if the table has them.
             let mut lines = String::new();
-            let named = settings::lines_of_sweep(&mut lines, sweep, if sweep.has_show { &shown } else { &[] }, width);
+            let named_metrics =
+                settings::lines_of_sweep(&mut lines, sweep, if sweep.has_show { &displayed } else { &[] }, width);
             write_in_order(out, sweep, &phases, &lines);
-            [named, shown].concat()
+            [named_metrics, displayed].concat()
         }
         _ => settings::table(out, sweep, contents, width),
     };
@@ -141,10 +142,10 @@ fn numbers(
         out.push('\n');
         settings::details(out, sweep, width);
     }
-    shown
+    displayed
 }
 
-/// The table of the setting that a choice recommends, or that is best so far.
+/// Builds the table for the setting that `choose` recommends, or the best so far.
 fn best_setting_sheet(sweep: &SummaryOfSweep) -> form::Sheet {
     let best = sweep.answer.as_ref().and_then(|answer| answer.best_so_far.or(Some(answer.settings.first()?.setting)));
     let best = best.unwrap_or(0);
@@ -157,9 +158,9 @@ fn best_setting_sheet(sweep: &SummaryOfSweep) -> form::Sheet {
 
 fn grids_and_columns(out: &mut String, sweep: &SummaryOfSweep, grids: &Grids<'_>, width: usize) -> Vec<Query> {
     let mut table = String::new();
-    let shown = settings::only_asked(&mut table, sweep, grids.has_other_axes() && grids.are_complete(), width);
+    let displayed = settings::only_asked(&mut table, sweep, grids.has_other_axes() && grids.are_complete(), width);
     write_in_order(out, sweep, &grids_with_notes(sweep, grids, Verbosity::Answer, width), &table);
-    shown
+    displayed
 }
 
 fn grids_with_notes(sweep: &SummaryOfSweep, grids: &Grids<'_>, verbosity: Verbosity, width: usize) -> String {
@@ -176,16 +177,16 @@ fn write_in_order(out: &mut String, sweep: &SummaryOfSweep, outcomes: &str, metr
 
 pub(super) fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     let steps = &sweep.violated_steps;
-    let most = verbosity.item_limit(3);
-    for ViolatedStep { setting, seed, step } in steps.iter().take(most) {
+    let limit = verbosity.item_limit(3);
+    for ViolatedStep { setting, seed, step } in steps.iter().take(limit) {
         let script = sweep.settings.get(*setting as usize).map_or(&[][..], |setting| &setting.script);
-        let with =
+        let setting_prefix =
             if sweep.settings.len() > 1 { format!("{}, ", sweep.name_of(*setting as usize)) } else { String::new() };
-        let text = format!("{with}seed {seed}: {} did not come out as expected", step_label(step, script));
+        let text = format!("{setting_prefix}seed {seed}: {} did not come out as expected", step_label(step, script));
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
-    if steps.len() > most {
-        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", pluralize(steps.len() - most, "more run"));
+    if steps.len() > limit {
+        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", pluralize(steps.len() - limit, "more run"));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Prints the latency breakdown.
+//! Renders the latency breakdown.
 
 use super::{paragraph, sheet};
 use crate::view::form::tail::TailTable;

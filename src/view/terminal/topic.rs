@@ -1,4 +1,4 @@
-//! The output of `report --text --show TOPIC`: the header, the topic, and any violations.
+//! Renders `report --text --show TOPIC`: the header, the topic, and any violations.
 
 use super::{Verbosity, expectations, facts, notes, opening, run, settings, sweep, tail, without_gaps};
 use crate::check::Verdict;
@@ -53,7 +53,8 @@ impl TopicView {
         sweep::violated_steps(&mut out, &summary, Verbosity::Answer, width);
         if !is_choice {
             let by_expectation = summary.expect.chunk_by(|left, right| left.expectation == right.expectation);
-            let violated = by_expectation.filter(|all| all.iter().any(|verdict| verdict.held == Verdict::Broken));
+            let violated =
+                by_expectation.filter(|verdicts| verdicts.iter().any(|verdict| verdict.held == Verdict::Broken));
             summary.expect = violated.flatten().cloned().collect();
             // The table of bounds is not printed, so it cannot stand in for their violations.
             summary.answer = None;

@@ -1,4 +1,4 @@
-//! Which passed expectations the count in the first line stands for, and what is said of properties without a guarantee.
+//! Decides which passed expectations are only counted in the headline, and describes unguaranteed properties.
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::guarantees::PropertyGuarantee;
@@ -9,15 +9,15 @@ use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubj
 use crate::results::summary::expectation_words::ExpectationWords;
 use crate::scenario::expectations::CAN_FAIL;
 
-/// The numbers on a screen.
+/// The metrics that the output already shows.
 pub(super) struct Shown<'a> {
     pub queries: &'a [Query],
-    /// Whether the scenario has said with `show` which numbers it is about.
+    /// Whether the scenario declares its metrics of interest with `show`.
     pub is_declared: bool,
 }
 
 impl Shown<'_> {
-    /// Whether a passed expectation needs no line, because its number is on the screen or it has none.
+    /// Returns whether a passed expectation needs no line, because its value is already displayed or it has none.
     pub fn covers(
         &self,
         subject: Option<&ExpectationSubject>,
@@ -30,8 +30,8 @@ impl Shown<'_> {
             ExpectationKind::Metric => {}
         }
         let query = words.and_then(|words| Query::as_written(&words.query).ok()?.checked().ok());
-        // The screen has each harm that occurred.
-        let is_said = |query: &Query| match query.metric {
+        // The output already lists every harm that occurred.
+        let is_implied = |query: &Query| match query.metric {
             Metric::Success(_) => value == Some(1.0),
             Metric::StaleFraction => value == Some(0.0),
             ref metric => {
@@ -39,20 +39,20 @@ impl Shown<'_> {
                 is_harm && (value == Some(0.0) || query.narrow == Default::default())
             }
         };
-        self.is_declared || query.is_some_and(|query| self.queries.contains(&query) || is_said(&query))
+        self.is_declared || query.is_some_and(|query| self.queries.contains(&query) || is_implied(&query))
     }
 }
 
-/// `can fail in this configuration: …`, if the scenario asserts a property that it does not guarantee. `guarantees` are those
-/// of the setting in question.
+/// Returns `can fail in this configuration: …` if the scenario asserts a property that it does not guarantee.
+/// `guarantees` belong to the setting in question.
 pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices: &[Notice]) -> Option<String> {
-    let mut said = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
-    let of_any_setting = said.find_map(|notice| match &notice.subject {
+    let mut unguaranteed = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
+    let fallback_reasons = unguaranteed.find_map(|notice| match &notice.subject {
         Some(NoticeSubject::Property { name, reasons }) if name == property => Some(reasons.as_str()),
         _ => None,
     })?;
     let guarantee = guarantees.iter().find(|guarantee| guarantee.property == property && !guarantee.reasons.is_empty());
     let reasons = guarantee
         .map(|guarantee| guarantee.reasons.iter().map(|reason| &reason.text[..]).collect::<Vec<_>>().join("; "));
-    Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(of_any_setting)))
+    Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(fallback_reasons)))
 }

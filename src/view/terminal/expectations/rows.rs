@@ -1,4 +1,4 @@
-//! Expectations as rows: what was measured and where, the value, and the target.
+//! Formats expectations as rows: what was measured and where, the value, and the target.
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::verdicts::ruling::Decision;
@@ -12,7 +12,7 @@ use crate::results::summary::{
 };
 use crate::scenario::sweep::written_name;
 
-/// The most values of an axis that a row names.
+/// The maximum number of axis values that a row lists.
 const NAMED_MAX: usize = 4;
 
 #[derive(Clone, PartialEq)]
@@ -24,7 +24,7 @@ pub(super) struct ExpectationRow {
     pub target: String,
 }
 
-/// The parts of an expectation's text. Earlier result formats have the target only within that text.
+/// Returns the parts of an expectation's text. Earlier result formats store the target only within that text.
 fn words_of(
     words: Option<&ExpectationWords>,
     text: &str,
@@ -41,12 +41,12 @@ fn expected(target: &str) -> String {
     if target.is_empty() { String::new() } else { format!("expected {target}") }
 }
 
-/// The row of a run's expectation, and the reason to print below that row.
+/// Returns the row for a run's expectation, and the reason to print below it.
 pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (ExpectationRow, String) {
     let properties = &run.properties;
     let verdict = if expectation.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { expectation.held };
     let row = |subject: String| ExpectationRow { verdict, subject, measured: String::new(), target: String::new() };
-    let because = if expectation.held == Verdict::NotJudged {
+    let reason = if expectation.held == Verdict::NotJudged {
         format!("inconclusive: {}", expectation.because)
     } else {
         expectation.because.clone()
@@ -56,8 +56,8 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
             let ExpectationWords { measure, measured, target, .. } =
                 words_of(expectation.words.as_ref(), &expectation.text, expectation.value, expectation.unit);
             let is_plain = expectation.short_reason.as_ref().is_some_and(String::is_empty);
-            let because = if is_plain && !measured.is_empty() { String::new() } else { because };
-            return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
+            let reason = if is_plain && !measured.is_empty() { String::new() } else { reason };
+            return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, reason);
         }
         (Verdict::NotJudged, _) => expectation.text.clone(),
         (Verdict::Broken, ExpectationKind::Holds(name)) => match properties
@@ -65,13 +65,13 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
             .find(|property| property.name == name)
         {
             Some(PropertyOutcome { asserted: true, violations: Some(violations), because: Some(example), .. }) => {
-                // The findings above have the count of a harm.
+                // The findings above already give the harm's count.
                 let mut kinds = CheckHarmKind::ALL
                     .into_iter()
                     .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|property| property.name() == name));
-                let is_said =
+                let is_count_shown =
                     kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm(kind) == Some(*violations));
-                let times = if is_said { String::new() } else { format!(" {}", occurrences(*violations)) };
+                let times = if is_count_shown { String::new() } else { format!(" {}", occurrences(*violations)) };
                 return (row(format!("{name}: violated{times}")), example.clone());
             }
             _ => format!("{name}: violated"),
@@ -86,30 +86,30 @@ pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (Exp
         (Verdict::Held, ExpectationKind::Holds(name)) => name.into(),
         (Verdict::Held, ExpectationKind::Breaks(name)) => format!("{name}: violated, as expected"),
     };
-    (row(subject), because)
+    (row(subject), reason)
 }
 
-/// The rows for one expectation. Settings with the same verdict, measure and target share a row. If some settings did
-/// not pass, only these get rows.
-pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Vec<ExpectationRow> {
-    let worst = all.iter().map(|verdict| verdict.held).max().unwrap_or(Verdict::Held);
-    let of_property = |text: String| {
-        let subject = format!("{text}: {}", outcome(all, sweep));
-        let verdict = if all.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)) {
+/// Builds the rows for one expectation. Settings with the same verdict, measure and target share a row. If some
+/// settings did not pass, only these get rows.
+pub(super) fn of_sweep(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Vec<ExpectationRow> {
+    let worst = verdicts.iter().map(|verdict| verdict.held).max().unwrap_or(Verdict::Held);
+    let property_rows = |text: String| {
+        let subject = format!("{text}: {}", outcome(verdicts, sweep));
+        let verdict = if verdicts.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)) {
             worst.max(Verdict::NotJudged)
         } else {
             worst
         };
         vec![ExpectationRow { verdict, subject, measured: String::new(), target: String::new() }]
     };
-    match ExpectationKind::from_subject(all[0].subject.as_ref()) {
-        ExpectationKind::Holds(property) => return of_property(property.into()),
-        ExpectationKind::Breaks(property) => return of_property(format!("a counterexample to {property}")),
+    match ExpectationKind::from_subject(verdicts[0].subject.as_ref()) {
+        ExpectationKind::Holds(property) => return property_rows(property.into()),
+        ExpectationKind::Breaks(property) => return property_rows(format!("a counterexample to {property}")),
         ExpectationKind::Metric => {}
     }
 
     let mut groups: Vec<Vec<(&ExpectationOfSweep, ExpectationWords)>> = Vec::new();
-    for judgement in all.iter().filter(|judgement| judgement.held != Verdict::Held || worst == Verdict::Held) {
+    for judgement in verdicts.iter().filter(|judgement| judgement.held != Verdict::Held || worst == Verdict::Held) {
         let words = words_of(judgement.words.as_ref(), &judgement.text, Some(judgement.value), judgement.unit);
         let similar = groups.iter_mut().find(|group| {
             let (first, first_words) = &group[0];
@@ -120,10 +120,14 @@ pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Ve
             None => groups.push(vec![(judgement, words)]),
         }
     }
-    groups.iter().map(|group| row(group, all.len(), sweep)).collect()
+    groups.iter().map(|group| row(group, verdicts.len(), sweep)).collect()
 }
 
-fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: &SummaryOfSweep) -> ExpectationRow {
+fn row(
+    group: &[(&ExpectationOfSweep, ExpectationWords)],
+    setting_count: usize,
+    sweep: &SummaryOfSweep,
+) -> ExpectationRow {
     let (first, words) = &group[0];
     let settings: Vec<_> = group.iter().map(|(verdict, _)| verdict.setting).collect();
     let values = || {
@@ -137,16 +141,18 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
             .filter(|entry| !entry.1.is_empty())
     };
     let measured = match values().min_by(|a, b| a.0.total_cmp(&b.0)).zip(values().max_by(|a, b| a.0.total_cmp(&b.0))) {
-        Some(((_, least), (_, most))) if least != most => {
-            let unit = most.rfind(' ').map_or("", |at| &most[at..]);
-            format!("{} to {most}", least.strip_suffix(unit).unwrap_or(least))
+        Some(((_, min), (_, max))) if min != max => {
+            let unit = max.rfind(' ').map_or("", |start| &max[start..]);
+            format!("{} to {max}", min.strip_suffix(unit).unwrap_or(min))
         }
         Some(((_, only), _)) => only.into(),
         None => String::new(),
     };
-    let place = match first.held {
-        Verdict::Broken if judged > 1 => format!(": violated in {} of {judged} settings", group.len()),
-        Verdict::NotJudged if judged > 1 => format!(": inconclusive in {} of {judged} settings", group.len()),
+    let scope = match first.held {
+        Verdict::Broken if setting_count > 1 => format!(": violated in {} of {setting_count} settings", group.len()),
+        Verdict::NotJudged if setting_count > 1 => {
+            format!(": inconclusive in {} of {setting_count} settings", group.len())
+        }
         verdict => {
             let parts = selection(&settings, &words.compared_axes, sweep).into_iter().map(|part| format!(", {part}"));
             String::from_iter(parts) + if verdict == Verdict::NotJudged { ": inconclusive" } else { "" }
@@ -154,13 +160,13 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
     };
     ExpectationRow {
         verdict: first.held,
-        subject: format!("{}{place}", words.measure),
+        subject: format!("{}{scope}", words.measure),
         measured,
         target: expected(&words.target),
     }
 }
 
-/// The axis values that identify these settings, such as `quorum=strict` or `w=2|3`. Empty if all settings are meant.
+/// Returns the axis values that identify `settings`, such as `quorum=strict` or `w=2|3`; empty for all settings.
 fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> Vec<String> {
     let selected: Vec<_> = settings.iter().filter_map(|index| sweep.settings.get(*index)).collect();
     let by_count = vec![format!("in {}", pluralize(settings.len(), "setting"))];
@@ -184,9 +190,10 @@ fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> V
 }
 
 /// Summarizes the verdicts, as in `violated in 2 of 8 settings`.
-fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
-    let is_demonstration = matches!(ExpectationKind::from_subject(all[0].subject.as_ref()), ExpectationKind::Breaks(_));
-    let word = |verdict| match (verdict, is_demonstration) {
+fn outcome(verdicts: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
+    let is_demonstration =
+        matches!(ExpectationKind::from_subject(verdicts[0].subject.as_ref()), ExpectationKind::Breaks(_));
+    let verdict_label = |verdict| match (verdict, is_demonstration) {
         (Verdict::Held, false) => "passed",
         (Verdict::Broken, false) => "violated",
         (Verdict::Held, true) => "found",
@@ -196,26 +203,26 @@ fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
 
     let mut counts = Vec::new();
     for verdict in [Verdict::Broken, Verdict::NotJudged] {
-        let count = all.iter().filter(|judgement| judgement.held == verdict).count();
+        let count = verdicts.iter().filter(|judgement| judgement.held == verdict).count();
         if count > 0 {
-            counts.push(format!("{} in {count}", word(verdict)));
+            counts.push(format!("{} in {count}", verdict_label(verdict)));
         }
     }
-    let untested = all.iter().filter(|verdict| verdict.decision == Some(Decision::NotTested)).count();
+    let untested = verdicts.iter().filter(|verdict| verdict.decision == Some(Decision::NotTested)).count();
     if untested > 0 {
         counts.push(format!("not tested in {untested}"));
     }
 
-    let passed = word(Verdict::Held);
-    let about = all.len();
+    let passed = verdict_label(Verdict::Held);
+    let total = verdicts.len();
     let settings = sweep.settings.len();
-    let each = if about == 2 { "both".into() } else { format!("all {about}") };
-    match all {
-        [first, ..] if untested == about => first.because.clone(),
-        [only] if settings == 1 => word(only.held).into(),
-        [only] => format!("{} with {}", word(only.held), sweep.name_of(only.setting)),
-        _ if counts.is_empty() && about < settings => format!("{passed} in {each} settings that it applies to"),
-        _ if counts.is_empty() => format!("{passed} in {each} settings"),
-        _ => format!("{} of {about} settings", counts.join(" and ")),
+    let quantifier = if total == 2 { "both".into() } else { format!("all {total}") };
+    match verdicts {
+        [first, ..] if untested == total => first.because.clone(),
+        [only] if settings == 1 => verdict_label(only.held).into(),
+        [only] => format!("{} with {}", verdict_label(only.held), sweep.name_of(only.setting)),
+        _ if counts.is_empty() && total < settings => format!("{passed} in {quantifier} settings that it applies to"),
+        _ if counts.is_empty() => format!("{passed} in {quantifier} settings"),
+        _ => format!("{} of {total} settings", counts.join(" and ")),
     }
 }

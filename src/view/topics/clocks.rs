@@ -1,4 +1,4 @@
-//! What became of concurrent writes: siblings under vector clocks, and losers under timestamps.
+//! Describes the outcome of concurrent writes: siblings under vector clocks, and losing writes under timestamps.
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
@@ -28,9 +28,9 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
         (run.count(Metric::ShadowedWrites), &shadowed),
         (run.count(Metric::OverwrittenWrites), "overwritten by a concurrent one, counted at the end"),
     ];
-    for (writes, fate) in losers {
+    for (writes, outcome) in losers {
         if writes > 0 {
-            clauses.push(format!("{} {fate}", pluralize(writes, "write")));
+            clauses.push(format!("{} {outcome}", pluralize(writes, "write")));
         }
     }
     clauses
@@ -38,11 +38,11 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 
 fn siblings(run: &RunNumbers) -> Option<String> {
     let mean = run.number(Metric::SiblingsWhenFound)?;
-    let most = run.count(Metric::Siblings(Stat::Max));
-    if most <= 1 {
+    let max = run.count(Metric::Siblings(Stat::Max));
+    if max <= 1 {
         return None;
     }
     // Two decimals would round rare siblings away.
     let mean = if mean < 1.005 { "under 1.01".into() } else { compact_number(mean) };
-    Some(format!("{mean} siblings per non-empty read, at most {}", with_commas(most)))
+    Some(format!("{mean} siblings per non-empty read, at most {}", with_commas(max)))
 }

@@ -1,4 +1,4 @@
-//! How soon the nodes learnt of faults and of changes, and whom they suspected.
+//! Describes how quickly nodes learned of faults and membership changes, and which nodes they suspected.
 
 use super::{RunNumbers, Time};
 use crate::measure::Metric;
@@ -54,7 +54,7 @@ fn suspicions(run: &RunNumbers) -> Option<String> {
     ];
     let mut phrases: Vec<String> = Vec::new();
     for (metric, condition) in conditions {
-        // The late suspicions are among those of all the faults listed so far.
+        // Late suspicions are a subset of those for all the faults listed so far.
         if metric == Metric::SuspicionsHealthy
             && let (Some(last), late @ 1..) = (phrases.last_mut(), run.count(Metric::SuspicionsAfterFault))
         {
@@ -62,19 +62,19 @@ fn suspicions(run: &RunNumbers) -> Option<String> {
         }
         match run.number(metric)? as u64 {
             0 => {}
-            number if phrases.is_empty() => phrases.push(format!("{} {condition}", pluralize(number, "suspicion"))),
-            number => phrases.push(format!("{} {condition}", with_commas(number))),
+            count if phrases.is_empty() => phrases.push(format!("{} {condition}", pluralize(count, "suspicion"))),
+            count => phrases.push(format!("{} {condition}", with_commas(count))),
         }
     }
     if !phrases.is_empty() {
         return Some(phrases.join(", "));
     }
-    let had_occasion = ["crash", "pause", "cut"].into_iter().any(|kind| has_fault(run, kind));
-    had_occasion.then(|| "no member suspected another".into())
+    let had_outage = ["crash", "pause", "cut"].into_iter().any(|kind| has_fault(run, kind));
+    had_outage.then(|| "no member suspected another".into())
 }
 
 fn mistakes(run: &RunNumbers) -> Option<String> {
-    // A node that has just come back is suspected for a moment longer, which is no news.
+    // A node that has just come back stays suspected briefly, which is not worth reporting.
     if RUNNING.into_iter().all(|metric| run.count(metric) == 0) {
         return None;
     }

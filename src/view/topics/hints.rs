@@ -1,4 +1,4 @@
-//! Where hints came from, and what became of them.
+//! Describes why hints were stored and what happened to them.
 
 use super::{RunNumbers, Time, listed_counts};
 use crate::measure::Metric;
@@ -6,7 +6,7 @@ use crate::measure::humanize::duration_ms;
 use crate::measure::metrics::HintTotal;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
-    let total = |what| run.count(Metric::HintsTotal(what));
+    let total = |kind| run.count(Metric::HintsTotal(kind));
     let for_writes = total(HintTotal::ForWrites);
     let origins = listed_counts(&[
         (for_writes, "stored for writes"),

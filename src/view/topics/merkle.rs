@@ -1,4 +1,4 @@
-//! What the exchanges of anti-entropy compared and sent.
+//! Describes what anti-entropy exchanges compared and sent.
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
@@ -17,8 +17,8 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
 }
 
 fn exchanges(run: &RunNumbers) -> Option<String> {
-    let total = |what| run.count(Metric::AntiEntropyTotal(what));
-    // That the replicas were equal is news only after a fault.
+    let total = |kind| run.count(Metric::AntiEntropyTotal(kind));
+    // Equal replicas are worth reporting only after a fault.
     let found_differences = total(Hashes) > 0 || total(Keys) > 0;
     if !found_differences && (total(Rounds) == 0 || run.summary.faults.is_empty()) {
         return None;

@@ -1,6 +1,6 @@
-//! A line for each mechanism that had work in a run. A clause whose numbers the results lack is left out.
+//! Builds a summary line for each mechanism that was active in a run. Clauses without data are omitted.
 //!
-//! A line formats the metrics that its [`Topic`] declares, and computes nothing, so it agrees with all other views.
+//! A line only formats the metrics that its [`Topic`] declares and computes nothing, so it agrees with all other views.
 
 mod clocks;
 mod gossip;
@@ -17,17 +17,17 @@ use crate::results::summary::{SummaryOfRun, Value};
 use crate::scenario::spec::Store;
 use crate::view::form::Contents;
 
-/// The name and the text of each line.
+/// Returns the name and text of each line.
 pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, String)> {
-    // The steps of a short script say what happened to its keys.
-    let is_transcribed = !summary.script.is_empty() && !has_load(summary) && contents != Contents::All;
+    // A short script's steps already show what happened to its keys.
+    let is_script_shown = !summary.script.is_empty() && !has_load(summary) && contents != Contents::All;
 
     let mut lines = Vec::new();
     for &topic in Topic::ALL {
         let run = RunNumbers { summary, topic, terms: Terms::for_run(summary) };
         let clauses = match topic {
             Topic::Ring => ring::clauses(&run),
-            _ if is_transcribed => continue,
+            _ if is_script_shown => continue,
             Topic::Quorum => quorum::clauses(&run),
             Topic::Clocks => clocks::clauses(&run),
             Topic::Hints => hints::clauses(&run),
@@ -42,7 +42,7 @@ pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, 
     lines
 }
 
-/// What a store's own manual calls things.
+/// The terminology of a store's own manual.
 struct Terms {
     stand_ins: &'static str,
     delivered: &'static str,
@@ -65,7 +65,7 @@ impl Terms {
     }
 }
 
-/// The values of one topic's numbers in a run.
+/// The values of one topic's metrics in a run.
 struct RunNumbers<'a> {
     topic: Topic,
     summary: &'a SummaryOfRun,
@@ -113,18 +113,18 @@ fn has_load(run: &SummaryOfRun) -> bool {
     run.metric(&Metric::Count(MetricOp::Ops)) >= Some(OPERATIONS_MIN as f64)
 }
 
-/// The counts that are not zero, each with its words; `None` if all are.
+/// Joins the non-zero counts with their labels. Returns `None` if all are zero.
 pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
     let mut phrases = Vec::new();
-    for &(number, words) in counts {
-        if number > 0 {
-            phrases.push(format!("{} {words}", with_commas(number)));
+    for &(count, label) in counts {
+        if count > 0 {
+            phrases.push(format!("{} {label}", with_commas(count)));
         }
     }
     (!phrases.is_empty()).then(|| phrases.join(", "))
 }
 
-/// `1 copy`, `2 copies`.
-fn counted_as(number: u64, singular: &str, plural: &str) -> String {
-    format!("{} {}", with_commas(number), if number == 1 { singular } else { plural })
+/// Formats a count with its noun: `1 copy`, `2 copies`.
+fn counted_as(count: u64, singular: &str, plural: &str) -> String {
+    format!("{} {}", with_commas(count), if count == 1 { singular } else { plural })
 }

@@ -1,4 +1,4 @@
-//! How often stand-ins were asked, and replicas repaired by reads.
+//! Describes how often stand-ins were used and reads repaired replicas.
 
 use super::RunNumbers;
 use crate::measure::Metric;

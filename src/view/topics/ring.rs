@@ -1,4 +1,4 @@
-//! How evenly requests and keys are spread, and what changes of the members moved.
+//! Describes how evenly requests and keys are distributed, and what membership changes moved.
 
 use std::cmp::Ordering;
 
@@ -9,7 +9,7 @@ use crate::measure::metrics::LoadKind;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
-    // The few keys and requests of a sample are spread less evenly than the real ones.
+    // A sampled run's few keys and requests are distributed less evenly than the real ones.
     if has_load(run.summary) && run.summary.metric(&Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
         clauses.extend(request_balance(run));
         clauses.extend(key_balance(run));
@@ -36,8 +36,8 @@ fn request_balance(run: &RunNumbers) -> Option<String> {
     Some(text)
 }
 
-/// Returns the name of the node with the highest load, in brackets. It is empty if the loads are equal, or if the
-/// members change, because nodes have their loads only for the whole run.
+/// Returns the busiest node's name in parentheses. It is empty if the loads are equal, or if membership changes,
+/// because per-node load is only known for the whole run.
 fn busiest_node(run: &RunNumbers, kind: LoadKind, imbalance: &str) -> String {
     let column = Metric::LoadShare(kind).column();
     let shares = run.summary.nodes.0.iter().filter_map(|(name, numbers)| Some((name, numbers.get(&column)?.number()?)));
@@ -66,10 +66,10 @@ fn movement(run: &RunNumbers) -> Option<String> {
         return Some(format!("{} not complete when the run ended; {sent}", pluralize(moved.incomplete, "change")));
     }
 
-    let took = duration_ms(run.number(Metric::MovementTime)?);
+    let duration = duration_ms(run.number(Metric::MovementTime)?);
     let time = match moved.changes {
-        1 => format!("in {took}"),
-        changes => format!("in {changes} changes of up to {took}"),
+        1 => format!("in {duration}"),
+        changes => format!("in {changes} changes of up to {duration}"),
     };
     let (Some(fraction), Some(reassigned)) =
         (run.number(Metric::MovementReassigned), run.number(Metric::MovementCopies))
@@ -78,8 +78,8 @@ fn movement(run: &RunNumbers) -> Option<String> {
     };
     let reassigned = reassigned as u64;
     // Fewer are sent if some keys were never written, and those have no copies to count.
-    let number = if reassigned <= copies { format!(" ({})", with_commas(reassigned)) } else { String::new() };
-    let text = format!("{} of the copies{number} moved {time}", precise_percent(fraction));
+    let count_suffix = if reassigned <= copies { format!(" ({})", with_commas(reassigned)) } else { String::new() };
+    let text = format!("{} of the copies{count_suffix} moved {time}", precise_percent(fraction));
     Some(match copies.cmp(&reassigned) {
         Ordering::Equal => text,
         Ordering::Less => format!("{text}; {sent}"),

@@ -1,4 +1,4 @@
-//! Puts the stored table of cases, such as drills, into words that the terminal and the HTML report share.
+//! Formats the stored table of test cases, such as drills, for the terminal and the reports.
 
 mod sentences;
 mod worst;
@@ -11,25 +11,25 @@ use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::escape_control_chars;
 use crate::view::numbers::bytes;
 
-/// The share of fewer failures or stale reads than this is mostly noise.
+/// A rate based on fewer failures or stale reads than this is mostly noise.
 const EVENTS_FEW: u64 = 100;
 
-/// Which cases are shown.
+/// Selects the cases to show.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Selection {
     All,
     /// The worst case of each name.
     Worst,
-    /// The worst case of each name, only for the candidates that the answer names.
+    /// Like `Worst`, but only for the recommended candidates.
     WorstOfTheAnswer,
 }
 
-/// The table with the sentences below it.
+/// The formatted table of cases and the notes below it.
 pub(super) struct CaseSheet {
-    /// The setting of each row, and its name, target, failures, stale reads during the fault and in the recovery, P99 of
-    /// reads and of writes, and recovery.
+    /// The setting index and cells of each row: name, target, failures, stale reads during the fault and during
+    /// recovery, read P99, write P99, and recovery time.
     pub rows: Vec<(usize, [String; 8])>,
-    /// The number of rows that were left out for lack of room.
+    /// The number of rows omitted because of the row limit.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page has room for all"))]
     pub more: usize,
     pub losses: Option<String>,
@@ -46,13 +46,13 @@ struct NamedRow<'a> {
 }
 
 impl CaseSheet {
-    /// Builds a sheet of at most `most` rows. Returns `None` if the sweep has no cases.
-    pub fn from_sweep(sweep: &SummaryOfSweep, selection: Selection, most: usize) -> Option<CaseSheet> {
-        let is_chosen = |table: &&CaseTable| {
+    /// Builds a sheet of at most `max_rows` rows. Returns `None` if the sweep has no cases.
+    pub fn from_sweep(sweep: &SummaryOfSweep, selection: Selection, max_rows: usize) -> Option<CaseSheet> {
+        let is_selected = |table: &&CaseTable| {
             let best = sweep.answer.as_ref().map_or(&[][..], |answer| &answer.best);
             selection != Selection::WorstOfTheAnswer || table.rows.iter().any(|row| best.contains(&row.setting))
         };
-        let tables: Vec<&CaseTable> = sweep.cases.iter().filter(is_chosen).collect();
+        let tables: Vec<&CaseTable> = sweep.cases.iter().filter(is_selected).collect();
         let mut shown = Vec::new();
         for table in &tables {
             for row in table.rows.iter().filter(|row| row.worst || selection == Selection::All) {
@@ -63,12 +63,12 @@ impl CaseSheet {
         }
         // Losses are collected from all cases, since a case that is not shown as the worst may still lose writes.
         let losses = sentences::losses(&tables, &super::harm_words::loss_causes(|metric| sweep.total(metric)));
-        let more = shown.split_off(shown.len().min(most)).len();
+        let more = shown.split_off(shown.len().min(max_rows)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
-        let counts_failures = shown.iter().all(|named| named.row.failures() < EVENTS_FEW);
+        let as_counts = shown.iter().all(|named| named.row.failures() < EVENTS_FEW);
         Some(CaseSheet {
             assumptions: sentences::assumptions(&tables.first()?.assumptions),
-            rows: shown.iter().map(|named| (named.row.setting, cells(named, selection, counts_failures))).collect(),
+            rows: shown.iter().map(|named| (named.row.setting, cells(named, selection, as_counts))).collect(),
             more,
             losses,
             findings: sentences::findings(&shown),
@@ -77,10 +77,10 @@ impl CaseSheet {
     }
 }
 
-fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection, counts_failures: bool) -> [String; 8] {
+fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection, as_counts: bool) -> [String; 8] {
     let each = if row.in_turn { " each" } else { "" };
-    let length = row.lasts_s.map_or(String::new(), |seconds| time(seconds) + each);
-    let mut target = format!("{} {length}", row.target).trim().to_string();
+    let duration = row.lasts_s.map_or(String::new(), |seconds| time(seconds) + each);
+    let mut target = format!("{} {duration}", row.target).trim().to_string();
     if row.tried > 1 && row.worst {
         let comma = if target.is_empty() { "" } else { ", " };
         target += &if selection == Selection::All {
@@ -92,16 +92,16 @@ fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection, counts_fai
     let [read, write] = [row.read_p99_ms, row.write_p99_ms].map(|p99| p99.map_or("–".into(), two_digits));
     let [during, in_recovery] =
         [row.stale_during, row.stale_in_recovery].map(|reads| stale_reads_text(reads, row.sample));
-    [name.clone(), target, failures_text(row, counts_failures), during, in_recovery, read, write, recovery_text(row)]
+    [name.clone(), target, failures_text(row, as_counts), during, in_recovery, read, write, recovery_text(row)]
 }
 
-/// A column has counts or shares, and never both.
-fn failures_text(row: &CaseRow, is_a_count: bool) -> String {
+/// Formats the failures of a row. The caller picks `as_count`, so that a column never mixes counts and rates.
+fn failures_text(row: &CaseRow, as_count: bool) -> String {
     match (row.failures(), row.sample) {
         (0, 1) => "0".into(),
         (0, _) => "none seen".into(),
-        (failed, 1) if is_a_count => pluralize(failed, "op"),
-        (failed, _) if is_a_count => format!("{failed} seen"),
+        (failed, 1) if as_count => pluralize(failed, "op"),
+        (failed, _) if as_count => format!("{failed} seen"),
         _ => format!("{} for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
     }
 }
@@ -119,23 +119,24 @@ fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
 
 /// Describes how long data was transferred and how long the cluster took to recover.
 fn recovery_text(row: &CaseRow) -> String {
-    let seconds = |ms: Option<f64>, is_open: bool| if is_open { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
-    let never = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
-    let moved = |took| {
-        format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| round_significant(size, 2)), time(took))
+    let seconds =
+        |ms: Option<f64>, is_unfinished: bool| if is_unfinished { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
+    let unfinished_text = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
+    let format_transfer = |duration| {
+        format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| round_significant(size, 2)), time(duration))
     };
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
-        (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => never,
-        (Some(took), None) => moved(took),
-        // Beside a longer transfer, less than a minute is not worth the width.
-        (Some(took), Some(more)) if more < took.clamp(1.0, 60.0) => moved(took),
-        (Some(took), Some(_)) if row.recovered_is_rough => format!("{}, then hints", moved(took)),
-        (Some(took), Some(f64::INFINITY)) => format!("{}, hints {never}", moved(took)),
-        (Some(took), Some(more)) => format!("{}, hints {} more", moved(took), time(more)),
+        (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => unfinished_text,
+        (Some(duration), None) => format_transfer(duration),
+        // Next to a longer transfer, a hint time of less than a minute is not worth the column width.
+        (Some(duration), Some(hint_time)) if hint_time < duration.clamp(1.0, 60.0) => format_transfer(duration),
+        (Some(duration), Some(_)) if row.recovered_is_rough => format!("{}, then hints", format_transfer(duration)),
+        (Some(duration), Some(f64::INFINITY)) => format!("{}, hints {unfinished_text}", format_transfer(duration)),
+        (Some(duration), Some(hint_time)) => format!("{}, hints {} more", format_transfer(duration), time(hint_time)),
         (None, Some(..1.0)) => "<1 s".into(),
-        (None, Some(took)) if row.recovered_is_rough => format!("≈{}", time(took)),
-        (None, Some(took)) => time(took),
+        (None, Some(duration)) if row.recovered_is_rough => format!("≈{}", time(duration)),
+        (None, Some(duration)) => time(duration),
         (None, None) => String::new(),
     }
 }
@@ -154,11 +155,11 @@ fn two_digits(value: f64) -> String {
     }
 }
 
-fn rough_percent(share: f64) -> String {
-    match share {
+fn rough_percent(fraction: f64) -> String {
+    match fraction {
         0.0 => "0".into(),
-        0.995.. if share < 1.0 => ">99%".into(),
-        _ => format!("{}%", two_digits(100.0 * share)),
+        0.995.. if fraction < 1.0 => ">99%".into(),
+        _ => format!("{}%", two_digits(100.0 * fraction)),
     }
 }
 

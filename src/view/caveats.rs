@@ -1,4 +1,4 @@
-//! Groups the notices and assumptions of a run or a sweep by how much they affect its answer.
+//! Groups the notices and assumptions of a run or a sweep by how much they affect its conclusions.
 
 use super::omissions::sentences;
 use super::{ONE_WORKER, assumed_delays};
@@ -11,20 +11,22 @@ use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 
-/// The most assumed delays that are named.
+/// The maximum number of assumed delays to list.
 const DELAYS_MAX: usize = 2;
 
-/// The notices of results, grouped by severity. The fields are in the order in which they are displayed.
+/// The notices of a run or a sweep, grouped by severity. The fields are in display order.
 #[derive(Default)]
 pub(super) struct Caveats {
-    /// What was asked and has no verdict.
+    /// Requested checks that have no verdict.
     pub left_out: Vec<String>,
+    /// Notices that invalidate the results.
     pub voiding: Vec<String>,
-    /// The warnings of the answer.
+    /// Warnings about the recommendation or a passing verdict.
     pub warnings: Vec<String>,
-    /// Notices that weaken the answer. Gaps in the model come last, since they are long and common to many scenarios.
+    /// Notices that weaken the conclusions. Gaps in the model come last, since they are long and common to many
+    /// scenarios.
     pub weakening: Vec<String>,
-    /// What the line about what ran has in a few words.
+    /// Assumptions that the setup line mentions only briefly.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
     pub assumed: Vec<String>,
     pub informing: Vec<Notice>,
@@ -40,51 +42,52 @@ impl Caveats {
         if !run.left_out.is_empty() {
             notices.retain(|notice| notice.kind != NoticeKind::Skipped);
         }
-        let has_questions = !run.expect.is_empty() || !run.columns.is_empty();
-        let (aside, others): (Vec<Notice>, Vec<Notice>) =
-            notices.into_iter().partition(|notice| is_said_by_a_count(notice, has_questions));
-        let mut weighed = Caveats::from_notices(others.into_iter());
-        weighed.informing.extend(aside);
+        let has_queries = !run.expect.is_empty() || !run.columns.is_empty();
+        let (minor, others): (Vec<Notice>, Vec<Notice>) =
+            notices.into_iter().partition(|notice| is_said_by_a_count(notice, has_queries));
+        let mut caveats = Caveats::from_notices(others.into_iter());
+        caveats.informing.extend(minor);
         Caveats {
             left_out: sentences(&run.left_out),
             assumed,
             warnings: Vec::from_iter(losses_beside_a_passed_run(run)),
-            ..weighed
+            ..caveats
         }
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
-        // The line about what ran has the seeds.
-        let of_seeds: Vec<_> = sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)).collect();
-        let of_answer =
-            sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !of_seeds.contains(text));
-        let warnings: Vec<_> = losses_beside_a_pass(sweep).into_iter().chain(of_answer).collect();
-        let is_said = |notice: &Notice| match notice.kind {
+        // The setup line already shows the number of seeds.
+        let seed_warnings: Vec<_> = sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)).collect();
+        let answer_warnings =
+            sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !seed_warnings.contains(text));
+        let warnings: Vec<_> = losses_beside_a_pass(sweep).into_iter().chain(answer_warnings).collect();
+        let is_shown_elsewhere = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
             // The table of cases already shows how far each case has recovered.
             NoticeKind::Unrecovered if sweep.has_cases() => true,
-            _ => warnings.contains(&notice.text) || of_seeds.contains(&notice.text),
+            _ => warnings.contains(&notice.text) || seed_warnings.contains(&notice.text),
         };
-        let has_questions = !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked);
-        let (aside, others): (Vec<Notice>, Vec<Notice>) = (sweep.typed_notices().into_iter())
-            .filter(|notice| !is_said(notice))
-            .partition(|notice| is_beside_the_cases(sweep, notice) || is_said_by_a_count(notice, has_questions));
-        let mut weighed = Caveats::from_notices(others.into_iter());
-        weighed.informing.extend(aside);
+        let has_queries = !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked);
+        let (minor, others): (Vec<Notice>, Vec<Notice>) = (sweep.typed_notices().into_iter())
+            .filter(|notice| !is_shown_elsewhere(notice))
+            .partition(|notice| is_beside_the_cases(sweep, notice) || is_said_by_a_count(notice, has_queries));
+        let mut caveats = Caveats::from_notices(others.into_iter());
+        caveats.informing.extend(minor);
         let assumed = assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker);
-        Caveats { left_out: sentences(&sweep.left_out), warnings, assumed, ..weighed }
+        Caveats { left_out: sentences(&sweep.left_out), warnings, assumed, ..caveats }
     }
 
     fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
         let (gaps, others): (Vec<Notice>, Vec<Notice>) = notices.partition(|notice| notice.kind == NoticeKind::Gap);
         let mut caveats = Caveats::default();
-        // One load explains busy disks. Of several loads, the notice about the disks is the summary.
-        let loads = others.iter().filter(|notice| is_about_offered_load(notice)).count();
+        // A single offered-load notice already explains the busy disks. If there are several, the notice about
+        // saturated disks summarizes them.
+        let load_notice_count = others.iter().filter(|notice| is_about_offered_load(notice)).count();
         let summary = others.iter().find(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
         let has_summary = summary.is_some();
         let is_summary_mild = summary.is_some_and(|summary| saturated_windows(summary).is_none());
-        let is_repeated = |notice: &Notice| match loads {
+        let is_redundant = |notice: &Notice| match load_notice_count {
             1 => is_about_busy_disks(notice),
             _ if is_summary_mild && saturated_windows(notice).is_some() => false,
             _ => {
@@ -95,7 +98,7 @@ impl Caveats {
         };
         for notice in others.into_iter().chain(gaps) {
             match notice.kind.severity() {
-                _ if is_repeated(&notice) => caveats.informing.push(notice),
+                _ if is_redundant(&notice) => caveats.informing.push(notice),
                 NoticeSeverity::Critical => caveats.voiding.push(notice.text),
                 NoticeSeverity::Info => caveats.informing.push(notice),
                 _ => caveats.weakening.push(notice.text),
@@ -104,7 +107,7 @@ impl Caveats {
         caveats
     }
 
-    /// All caveats that affect the answer.
+    /// Returns all caveats that affect the conclusions.
     #[cfg(feature = "cli")]
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
         [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
@@ -119,16 +122,18 @@ fn is_about_offered_load(notice: &Notice) -> bool {
     notice.subject == Some(NoticeSubject::OfferedLoad)
 }
 
-/// The count of a harm says "at least" by itself. An expectation or a number that was asked for does not.
-fn is_said_by_a_count(notice: &Notice, has_questions: bool) -> bool {
-    notice.kind == NoticeKind::ForgottenSessions && !has_questions
+/// Returns whether the notice only says that a harm count is a lower bound. The count itself is printed with "at
+/// least", but expectations and requested metrics are not.
+fn is_said_by_a_count(notice: &Notice, has_queries: bool) -> bool {
+    notice.kind == NoticeKind::ForgottenSessions && !has_queries
 }
 
 fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {
     assumed_delays(delays, DELAYS_MAX).into_iter().chain(has_one_worker.then(|| ONE_WORKER.into())).collect()
 }
 
-/// Names the losses that a bound on lost writes omits, in the chosen setting or else in one that passed with none.
+/// Describes the losses that a bound on lost writes does not count. Looks at the recommended setting or, without a
+/// recommendation, at settings that passed with a value of zero.
 fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
     let chosen = sweep.answer.iter().flat_map(|answer| {
         answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
@@ -139,25 +144,27 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
     let passed = passed.filter_map(|verdict| Some((verdict.setting, verdict.subject.as_ref()?.metric.as_ref()?)));
     chosen.chain(passed).find_map(|(setting, metric)| {
         let common = sweep.harms.iter().filter(|harm| harm.setting == setting);
-        let all = common
+        let totals = common
             .map(|harm| (harm.kind.in_catalogue(), harm.total))
             .chain(sweep.settings.get(setting)?.other_damage());
-        let all = Vec::from_iter(all);
+        let totals = Vec::from_iter(totals);
         uncounted_losses(&Metric::from_path(metric)?, &|kind| {
-            all.iter().find(|damage| damage.0 == kind).map_or(0, |damage| damage.1)
+            totals.iter().find(|damage| damage.0 == kind).map_or(0, |damage| damage.1)
         })
     })
 }
 
-/// The legend of a table of cases says that the counts of a sample are rough, and the table has no session guarantees. An
-/// expectation or a bound may be about either.
+/// Returns whether the notice is unimportant because the sweep only produces a table of cases.
+///
+/// The legend of that table already says that sampled counts are rough, and the table shows no session guarantees.
+/// An expectation or a bound could depend on either.
 fn is_beside_the_cases(sweep: &SummaryOfSweep, notice: &Notice) -> bool {
     let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
     is_only_a_table
         && (notice.subject == Some(NoticeSubject::SampleSize) || notice.kind == NoticeKind::ForgottenSessions)
 }
 
-/// Names the losses that a metric does not count, if an expectation passed because that metric is zero.
+/// Describes the losses that a metric does not count, if an expectation passed because that metric is zero.
 fn losses_beside_a_passed_run(run: &SummaryOfRun) -> Option<String> {
     let passed = run.expect.iter().filter(|verdict| verdict.held == Verdict::Held);
     let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.number()) == Some(0.0));

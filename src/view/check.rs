@@ -1,4 +1,4 @@
-//! The full report of a check: the verdict, what went wrong for clients, what was violated, and which faults were tried.
+//! The full report of `check`: the verdict, harms seen by clients, violations, and the faults that were tried.
 
 mod screen;
 
@@ -22,7 +22,7 @@ use crate::results::command::assignments;
 use crate::scenario::swarm::{FaultKind, Remedy};
 use crate::trace::explain::Explanation;
 
-/// The width of a screen.
+/// The width of the text output, in columns.
 pub(super) const WIDTH: usize = 100;
 
 /// The properties whose violation is visible to clients but is not reported as any kind of harm.
@@ -38,11 +38,11 @@ const FURTHER_GUARANTEES: [Property; 6] = [
 /// Returns a shell command for one violation of a failing run, if there is one.
 pub(crate) type ViolationCommand<'a> = &'a dyn Fn(&Failure, &Violation) -> Option<String>;
 
-/// The data from which all reports of a check are written.
+/// The input to all report formats of a check.
 pub(crate) struct Report<'a> {
     pub name: &'a str,
     pub is_built_in: bool,
-    /// Whether the scenario has no faults, and got random ones.
+    /// Whether random faults were added because the scenario has none.
     pub has_added_faults: bool,
     pub has_sample: bool,
     pub seeds: &'a Seeds,
@@ -51,15 +51,15 @@ pub(crate) struct Report<'a> {
     pub harms: &'a [CheckHarm],
     pub experiment_runs: u64,
     pub untried: &'a [UntriedFault],
-    /// The command that repeats a failing seed.
+    /// Returns the command that reproduces a failing seed.
     pub replay: &'a dyn Fn(u64) -> String,
-    /// The command that reduces a failing seed to a small scenario.
+    /// Returns the command that shrinks a failing seed to a small scenario.
     pub shrink: ViolationCommand<'a>,
-    /// The command that writes a regression test.
+    /// Returns the command that writes a regression test.
     pub test: ViolationCommand<'a>,
-    /// The number of expectations that the user has written.
+    /// The number of expectations written by the user.
     pub own_expectations: usize,
-    /// How the first of the most frequent violations came about.
+    /// Explains the first occurrence of the most frequent violation.
     pub explanation: Option<&'a Explanation>,
 }
 
@@ -72,7 +72,7 @@ pub(super) fn mark(status: Status) -> char {
 }
 
 impl Report<'_> {
-    /// The report of the check with every setting and every failing seed, the table of properties and the coverage
+    /// Formats the detailed report, with every setting and failing seed, the table of properties and the coverage
     /// points.
     pub fn details(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
@@ -94,26 +94,27 @@ impl Report<'_> {
         ])
     }
 
-    /// For each violated property, expectation and step: the command that makes a test of its first failing run.
+    /// For each violated property, expectation or step, returns its name and the command that turns its first failing
+    /// run into a test.
     pub fn test_commands(&self) -> Vec<(&str, String)> {
         let mut commands = Vec::new();
-        for (what, runs) in self.seeds.violations() {
+        for (name, runs) in self.seeds.violations() {
             let (failure, violation) = runs[0];
             if let Some(command) = (self.test)(failure, violation) {
-                commands.push((what, command));
+                commands.push((name, command));
             }
         }
         commands
     }
 
-    /// The harms and faults, for a report that has the verdicts elsewhere.
+    /// Formats only the harms and faults, for reports that show the verdicts elsewhere.
     pub fn survey_text(&self) -> String {
         let harms = self.harms.iter().flat_map(harm_lines);
         paragraphs([harms.chain(self.further_violations()).chain(self.absent_harms()).collect(), self.faults()])
     }
 
-    /// Adds the harms and faults of a user's file to the JSON of a check.
-    pub fn add_survey(&self, to: &mut Json) {
+    /// Adds the harms and faults found in a user's scenario to the JSON result of a check.
+    pub fn add_survey(&self, output: &mut Json) {
         let Some(survey) = &self.seeds.survey else { return };
         let harms = self.harms.iter().map(|harm| {
             let fix = harm.fix.as_ref().map(|Fix { set, runs, before, after }| {
@@ -130,17 +131,17 @@ impl Report<'_> {
                 "without_faults": { "runs": runs, "total": amount.events, "operations": operations },
             })
         });
-        to["faults_added"] = self.has_added_faults.into();
-        to["harms"] = harms.collect();
-        to["explanation"] = self
+        output["faults_added"] = self.has_added_faults.into();
+        output["harms"] = harms.collect();
+        output["explanation"] = self
             .explanation
             .map(|explanation| json!({ "events": explanation.events, "cause": explanation.cause }))
             .into();
-        to["test_commands"] = self.test_commands().into_iter().collect();
-        to["experiment_runs"] = self.experiment_runs.into();
-        to["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
-        to["unsettled_runs"] = survey.unsettled_runs().into();
-        to["faults"] = json!({
+        output["test_commands"] = self.test_commands().into_iter().collect();
+        output["experiment_runs"] = self.experiment_runs.into();
+        output["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
+        output["unsettled_runs"] = survey.unsettled_runs().into();
+        output["faults"] = json!({
             "tried": survey.faults.runs.iter().map(|(kind, runs)| (kind.key(), *runs)).collect::<Json>(),
             "down_at_once": survey.faults.downs.most,
             "share_of_time": survey.faults.faulty_share().unwrap_or(0.0),
@@ -151,17 +152,18 @@ impl Report<'_> {
     fn headline(&self) -> Vec<String> {
         let mut lines = vec![self.signed_answer()];
         lines.extend(self.caveats());
-        let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
-        let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", precise_percent(faulty)));
+        let fault_fraction = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
+        let fault_note =
+            fault_fraction.map(|fraction| format!("Faults lasted for {} of the time.", precise_percent(fraction)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
-        let faulty = faulty.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
+        let fault_note = fault_note.or_else(|| all_had_no_effect.then(|| "No fault had any effect.".into()));
         let advice = "To fail on a harm, add its `assert` line to \"expect\".";
-        let notes: Vec<_> = faulty.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
+        let notes: Vec<_> = fault_note.into_iter().chain((!self.harms.is_empty()).then(|| advice.into())).collect();
         lines.extend(Some(notes.join(" ")).filter(|line| !line.is_empty()));
         lines
     }
 
-    /// Says so if the simulator has tested itself in only some of the runs.
+    /// Returns a note if the simulator audited itself in only some of the runs.
     fn audit_line(&self) -> Option<String> {
         let Seeds { audited_runs, runs, .. } = *self.seeds;
         if audited_runs < runs && self.outcome.verdict != Status::Failed {
@@ -201,13 +203,13 @@ impl Report<'_> {
             let runs = pluralize(unsettled, "run");
             lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
-        let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
-        lines.extend(wrapped_list(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, words(unseen)));
-        lines.extend(wrapped_list("Not tested by this scenario:", words(untested)));
+        let labels = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
+        lines.extend(wrapped_list(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, labels(unseen)));
+        lines.extend(wrapped_list("Not tested by this scenario:", labels(untested)));
         lines
     }
 
-    /// The properties that are named by expectations which apply to each seed.
+    /// Returns the properties named by expectations that are evaluated per seed.
     fn named_properties(&self) -> BTreeSet<Property> {
         let named =
             self.expectations.iter().filter(|expectation| !is_over_seeds(expectation)).filter_map(|expectation| {
@@ -228,18 +230,18 @@ impl Report<'_> {
 
     /// Lists the violations with all their seeds, then the inconclusive checks, then the checks that passed.
     fn verdicts(&self) -> Vec<String> {
-        let by_what = self.seeds.violations();
+        let violations = self.seeds.violations();
         let mut lines = Vec::new();
-        for (what, runs) in &by_what {
-            let among = pluralize(self.seeds.runs, "run");
-            lines.push(format!("✗ {what}: violated in {} of {among}", with_commas(runs.len() as u64)));
+        for (name, runs) in &violations {
+            let total_runs = pluralize(self.seeds.runs, "run");
+            lines.push(format!("✗ {name}: violated in {} of {total_runs}", with_commas(runs.len() as u64)));
             // The failing seeds of the built-in profile were already printed during the check.
             if self.is_built_in {
                 continue;
             }
-            for (number, (failure, violation)) in runs.iter().enumerate() {
+            for (index, (failure, violation)) in runs.iter().enumerate() {
                 lines.push(line_of(failure, violation, "", &(self.replay)(failure.seed)));
-                let is_first_failure = number == 0 && *what == by_what[0].0;
+                let is_first_failure = index == 0 && *name == violations[0].0;
                 if is_first_failure {
                     lines.extend(self.explanation_lines());
                 }
@@ -252,23 +254,24 @@ impl Report<'_> {
         }
         lines.extend(inconclusive(self.seeds));
 
-        let is_open = |what: &str| {
-            by_what.iter().any(|(violated, _)| *violated == what) || self.seeds.unjudged.contains_key(what)
+        let is_unresolved = |name: &str| {
+            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.unjudged.contains_key(name)
         };
-        let passed = self.passed(&is_open);
+        let passed = self.passed(&is_unresolved);
         if !passed.is_empty() {
             lines.push(format!("✓ passed: {}", Vec::from_iter(passed).join(", ")));
         }
-        let (bugs, held) = self.self_check_lines(&is_open);
+        let (bugs, passed_count) = self.self_check_lines(&is_unresolved);
         lines.extend(bugs);
-        if held > 0 {
-            lines.push(format!("✓ the simulator's own checks: {held} passed"));
+        if passed_count > 0 {
+            lines.push(format!("✓ the simulator's own checks: {passed_count} passed"));
         }
         lines
     }
 
-    /// The expectations of the scenario that passed wherever they apply.
-    fn passed(&self, is_open: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
+    /// Returns the names of the expectations that passed everywhere they apply. `is_unresolved` identifies those that
+    /// were violated or inconclusive.
+    fn passed(&self, is_unresolved: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
         let mut passed = BTreeSet::<String>::new();
         // A run in which the simulator panicked has checked nothing, so no expectation counts as passed.
         if self.outcome.verdict == Status::Failed {
@@ -281,14 +284,14 @@ impl Report<'_> {
             }
         }
         for expectation in self.expectations {
-            let is_judged_in_each_run = !is_over_seeds(expectation) && !is_about_nines(expectation);
-            if is_judged_in_each_run && matches!(expectation.subject, Subject::Metric { .. }) {
-                passed.extend((0..expectation.settings.len()).map(|place| expectation.text(place)));
+            let is_per_run = !is_over_seeds(expectation) && !is_about_nines(expectation);
+            if is_per_run && matches!(expectation.subject, Subject::Metric { .. }) {
+                passed.extend((0..expectation.settings.len()).map(|index| expectation.text(index)));
             }
         }
-        passed.retain(|what| !is_open(what));
+        passed.retain(|name| !is_unresolved(name));
 
-        // Several rulings may have the same text, which passes only if all of them do.
+        // Several verdicts may have the same text, which passes only if all of them do.
         let rulings = &self.outcome.rulings;
         passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
         for ruling in rulings.iter().filter(|ruling| !has_passed(ruling)) {
@@ -299,14 +302,14 @@ impl Report<'_> {
 
     /// Reports the properties that only a bug can violate. Returns a line for each that was violated without being
     /// asserted, and the number that passed.
-    fn self_check_lines(&self, is_open: &dyn Fn(&str) -> bool) -> (Vec<String>, usize) {
+    fn self_check_lines(&self, is_unresolved: &dyn Fn(&str) -> bool) -> (Vec<String>, usize) {
         let guaranteed: BTreeMap<Property, Option<u64>> = match &self.seeds.survey {
             Some(survey) => survey.guaranteed(),
             None => {
                 self.seeds.rows.iter().filter(|(_, row)| row.held > 0).map(|(property, _)| (*property, None)).collect()
             }
         };
-        let others = || guaranteed.iter().filter(|(property, _)| !is_open(property.name()));
+        let others = || guaranteed.iter().filter(|(property, _)| !is_unresolved(property.name()));
         let lines: Vec<_> = others()
             .filter_map(|(property, seed)| Some(format!("! {}: {}", wrong_rule(*property), (self.replay)((*seed)?))))
             .collect();
@@ -316,23 +319,23 @@ impl Report<'_> {
     fn faults(&self) -> Vec<String> {
         let Some(Survey { faults, .. }) = &self.seeds.survey else { return Vec::new() };
         let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), pluralize(*runs, "run")));
-        let most = Some(faults.downs.most).filter(|most| *most > 0 && !faults.runs.is_empty());
-        let down = most.map(|most| format!("never more than {} down", pluralize(most, "node")));
+        let max_down = Some(faults.downs.most).filter(|max_down| *max_down > 0 && !faults.runs.is_empty());
+        let down = max_down.map(|max_down| format!("never more than {} down", pluralize(max_down, "node")));
         let mut lines = wrapped_list("Faults tried:", tried.chain(down).collect());
         if lines.is_empty() && !faults.all_had_no_effect() {
             lines.push("No run had a fault.".into());
         }
         let mut by_remedy: Vec<(&Remedy, Vec<&str>)> = Vec::new();
         for fault in self.untried {
-            match by_remedy.iter_mut().find(|(known, _)| **known == fault.remedy) {
+            match by_remedy.iter_mut().find(|(existing, _)| **existing == fault.remedy) {
                 Some((_, faults)) => faults.push(&fault.words),
                 None => by_remedy.push((&fault.remedy, vec![&fault.words])),
             }
         }
-        let untried = by_remedy.iter().map(|(how, faults)| (faults.join(", "), remedy(how)));
+        let untried = by_remedy.iter().map(|(advice, faults)| (faults.join(", "), remedy(advice)));
         if !by_remedy.is_empty() {
             lines.push("Not tried, and how to add them:".into());
-            lines.extend(untried.map(|(faults, how)| format!("  {faults:18}  {how}")));
+            lines.extend(untried.map(|(faults, advice)| format!("  {faults:18}  {advice}")));
         }
         lines
     }
@@ -340,15 +343,15 @@ impl Report<'_> {
 
 pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
-    let among = unit(harm.kind);
+    let noun = unit(harm.kind);
     let amount = match harm.operations {
-        Some(all) => {
-            let which = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
-            let among = pluralize(all, among);
+        Some(operations) => {
+            let qualifier = if harm.kind == CheckHarmKind::OwnWritesMissed { " after an own write" } else { "" };
+            let total = pluralize(operations, noun);
             format!(
-                "{} of {among}{which} ({})",
+                "{} of {total}{qualifier} ({})",
                 with_commas(harm.total),
-                precise_percent(harm.total as f64 / all as f64)
+                precise_percent(harm.total as f64 / operations as f64)
             )
         }
         None => harm.kind.counted(harm.total),
@@ -365,7 +368,7 @@ pub(super) fn harm_lines(harm: &CheckHarm) -> Vec<String> {
     lines.into_iter().flatten().collect()
 }
 
-/// The noun for the operations of which a harm is a share.
+/// Returns the noun for the denominator of a harm's rate.
 fn unit(kind: CheckHarmKind) -> &'static str {
     match kind.declaration().among {
         Among::AcknowledgedWrites => "acknowledged write",
@@ -388,7 +391,9 @@ fn without_faults(harm: &CheckHarm) -> String {
         (0, ..) => String::new(),
         (_, 0, _) => format!("; none in {} without faults", pluralize(runs, "run")),
         (.., 0) => "; also without faults".into(),
-        (_, events, all) => format!("; also without faults ({})", precise_percent(events as f64 / all as f64)),
+        (_, events, operations) => {
+            format!("; also without faults ({})", precise_percent(events as f64 / operations as f64))
+        }
     }
 }
 
@@ -423,7 +428,7 @@ pub(super) fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
     lines
 }
 
-/// Writes a text after its label, wrapped to the width of the screen.
+/// Formats `text` after `label`, wrapped to `WIDTH` with a hanging indent.
 pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = label.to_string();
@@ -436,17 +441,18 @@ pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
     lines.iter().chain([&line]).map(|line| line.trim_end().into()).collect()
 }
 
-/// Sentences as a numbered list.
+/// Formats sentences as a numbered list.
 pub(super) fn numbered(sentences: &[String]) -> Vec<String> {
     sentences.iter().zip(1..).flat_map(|(sentence, number)| wrapped(&format!("    {number}. "), sentence)).collect()
 }
 
-pub(super) fn paragraphs(all: impl IntoIterator<Item = Vec<String>>) -> String {
-    let texts = all.into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n");
+/// Joins the non-empty paragraphs with blank lines.
+pub(super) fn paragraphs(paragraphs: impl IntoIterator<Item = Vec<String>>) -> String {
+    let texts = paragraphs.into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n");
     Vec::from_iter(texts).join("\n")
 }
 
-/// Whether `harm` is `general` or a special case of `general`.
+/// Returns whether `harm` is `general` or a special case of it.
 fn is_subsumed_by(harm: CheckHarmKind, general: CheckHarmKind) -> bool {
     harm == general || general == CheckHarmKind::LostWrites && CheckHarmKind::COVERED_LOSSES.contains(&harm)
 }

@@ -1,4 +1,4 @@
-//! The results of `check`, in words and as JSON.
+//! Formats the per-seed results of `check` as text and JSON. The full report in `view::check` builds on these parts.
 
 use crate::encoding::Encoded;
 use std::fmt::Write;
@@ -12,7 +12,7 @@ use crate::measure::humanize::{occurrences, pluralize};
 use crate::results::summary::of_run::held;
 use crate::scenario::json::Node;
 
-/// A line for each failing run of the seed that was added last. `replay` is the command that repeats the run.
+/// Formats one line for each failing run of the most recently added seed. `replay` is the command to reproduce it.
 pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
     let first = seeds.failures.partition_point(|failure| failure.seed != seeds.last_seed);
     seeds.failures[first..].iter().map(|failure| failure_line(replay, failure)).collect()
@@ -21,41 +21,41 @@ pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
 fn failure_line(replay: &str, failure: &Failure) -> String {
     let more = match failure.broken.len() {
         1 => String::new(),
-        many => format!(" (and {} more)", many - 1),
+        count => format!(" (and {} more)", count - 1),
     };
     line_of(failure, &failure.broken[0], &more, replay) + "\n"
 }
 
-/// What an interrupted check has found: the first failing runs, and the seeds up to `last` that are left. `replay` gives
-/// the command that repeats a seed.
+/// Summarizes an interrupted check: the first failing runs, and the seeds that remain up to `last`. `replay` returns
+/// the command that reproduces a seed.
 pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
     const SHOWN: usize = 3;
     let shown = seeds.failures.iter().take(SHOWN);
     let failures = shown.map(|failure| line_of(failure, &failure.broken[0], "", &replay(failure.seed)) + "\n");
-    let left = if seeds.last_seed < last {
+    let resume_hint = if seeds.last_seed < last {
         format!("; continue with --seeds {}..{last}", seeds.last_seed + 1)
     } else {
         String::new()
     };
     format!(
-        "{}{} so far, {} failing{left}",
+        "{}{} so far, {} failing{resume_hint}",
         String::from_iter(failures),
         pluralize(seeds.seeds, "seed"),
         seeds.failing_seeds
     )
 }
 
-/// Describes one violation of a run, followed by the text `more`.
-pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, replay: &str) -> String {
+/// Formats one violation of a run, followed by `suffix` and the replay command.
+pub(super) fn line_of(failure: &Failure, violation: &Violation, suffix: &str, replay: &str) -> String {
     let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
     let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", occurrences(count)));
     let seed = failure.seed;
-    let what = &violation.what;
+    let name = &violation.what;
     let example = short(&violation.example);
-    format!("seed {seed}{setting}: {what}{times}: {example}{more}; {replay}")
+    format!("seed {seed}{setting}: {name}{times}: {example}{suffix}; {replay}")
 }
 
-/// The table of properties, followed by the remaining verdicts and the coverage points.
+/// Formats the table of properties, followed by the remaining verdicts and the coverage points.
 pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     let paragraphs = [
         table(seeds, &|_| true),
@@ -67,7 +67,7 @@ pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     paragraphs.map(|lines| format!("\n{}\n", lines.join("\n"))).collect::<String>() + &last_line(seeds) + "\n"
 }
 
-/// A table with the run counts of each property that `is_shown` accepts and that was asserted or violated.
+/// Formats a table of run counts for each property that `is_shown` accepts and that was asserted or violated.
 pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<String> {
     let header = ["property", "asserted", "passed", "violated", "inconclusive", "violated where not guaranteed"];
     let mut table: Vec<[String; 6]> = vec![header.map(String::from)];
@@ -85,63 +85,65 @@ pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<
     if table.len() > 1 { table.iter().map(line).collect() } else { Vec::new() }
 }
 
-/// The verdict on an expectation over several seeds.
-pub(super) fn ruling_line(ruling: &Ruling) -> String {
-    let Some(verdict) = ruling.decision.status() else { return format!("{}: {}", ruling.text, ruling.because) };
-    let colon = if ruling.because.is_empty() { "" } else { ": " };
-    format!("{}: {verdict}{colon}{}", ruling.text, ruling.because)
+/// Formats the verdict on an expectation that spans several seeds.
+pub(super) fn ruling_line(evaluation: &Ruling) -> String {
+    let Some(verdict) = evaluation.decision.status() else {
+        return format!("{}: {}", evaluation.text, evaluation.because);
+    };
+    let colon = if evaluation.because.is_empty() { "" } else { ": " };
+    format!("{}: {verdict}{colon}{}", evaluation.text, evaluation.because)
 }
 
 pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
-    let (what, (_, because)) = seeds.unjudged.first_key_value()?;
-    let because = format!("{because} (first in seed {})", seeds.first_unjudged_seeds[what]);
+    let (name, (_, reason)) = seeds.unjudged.first_key_value()?;
+    let reason = format!("{reason} (first in seed {})", seeds.first_unjudged_seeds[name]);
     Some(match seeds.unjudged.len() {
-        1 => format!("inconclusive: {what}: {because}"),
-        many => format!("inconclusive: {many} expectations, including {what}: {because}"),
+        1 => format!("inconclusive: {name}: {reason}"),
+        count => format!("inconclusive: {count} expectations, including {name}: {reason}"),
     })
 }
 
 pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
     const SHOWN: usize = 8;
-    let all = seeds.marks.len();
+    let total = seeds.marks.len();
     let missing = &outcome.missing;
-    let mut line = format!("{} of {all} coverage points reached", all - missing.len());
+    let mut line = format!("{} of {total} coverage points reached", total - missing.len());
     if !missing.is_empty() {
-        let names: Vec<&str> = missing.iter().take(SHOWN).map(|mark| mark.name()).collect();
+        let names: Vec<&str> = missing.iter().take(SHOWN).map(|point| point.name()).collect();
         let _ = write!(line, "; not reached: {}", names.join(", "));
     }
     if missing.len() > SHOWN {
         let _ = write!(line, " and {} more, in `--format json`", missing.len() - SHOWN);
     }
-    (all > 0).then_some(line)
+    (total > 0).then_some(line)
 }
 
 pub(super) fn last_line(seeds: &Seeds) -> String {
     format!("{}, {} failing; digest {}", pluralize(seeds.seeds, "seed"), seeds.failing_seeds, seeds.digest())
 }
 
-/// The result of a check as JSON. For a seed, `about` returns the command that repeats its run, and the faults and
-/// settings that it drew.
+/// Returns the result of a check as JSON. `describe_seed` returns the command that reproduces a seed, and the faults
+/// and settings sampled for it.
 pub fn json(
     seeds: &Seeds,
     scenario: &str,
     outcome: &Outcome,
     notices: &[String],
-    about: impl Fn(u64) -> (String, Vec<(String, Node)>),
+    describe_seed: impl Fn(u64) -> (String, Vec<(String, Node)>),
 ) -> Json {
     let failing = seeds.failures.iter().map(|failure| {
         let broken = failure
             .broken
             .iter()
             .map(|broken| json!({ "what": broken.what, "violations": broken.violations, "example": broken.example }));
-        let (replay, drawn) = about(failure.seed);
+        let (replay, sampled) = describe_seed(failure.seed);
         json!({
             "seed": failure.seed,
             "setting": failure.setting,
             "digest": format!("{:032x}", failure.digest),
             "broken": broken.collect::<Vec<_>>(),
             "replay": replay,
-            "drawn": drawn.into_iter().map(|(path, value)| (path, value.to_json())).collect::<Json>(),
+            "drawn": sampled.into_iter().map(|(path, value)| (path, value.to_json())).collect::<Json>(),
         })
     });
     let properties = seeds.rows.iter().map(|(property, row)| {
@@ -151,12 +153,12 @@ pub fn json(
         })
     });
     let marks = seeds.marks.iter();
-    let marks = marks.map(|(mark, (runs, times))| (mark.name(), json!({ "runs": runs, "times": times })));
+    let marks = marks.map(|(point, (runs, times))| (point.name(), json!({ "runs": runs, "times": times })));
     let expect = outcome.rulings.iter().map(
         |ruling| json!({ "text": ruling.text, "held": held(ruling.decision.verdict()), "because": ruling.because }),
     );
     let unjudged =
-        seeds.unjudged.iter().map(|(what, (runs, because))| json!({ "what": what, "runs": runs, "because": because }));
+        seeds.unjudged.iter().map(|(name, (runs, reason))| json!({ "what": name, "runs": runs, "because": reason }));
     json!({
         "format": 1,
         "scenario": scenario,
@@ -170,17 +172,17 @@ pub fn json(
         "not_judged": unjudged.collect::<Vec<_>>(),
         "left_out": outcome.omissions().to_vec().encode(),
         "marks": marks.collect::<Json>(),
-        "marks_missing": outcome.missing.iter().map(|mark| mark.name()).collect::<Vec<_>>(),
+        "marks_missing": outcome.missing.iter().map(|point| point.name()).collect::<Vec<_>>(),
         "notices": notices,
     })
 }
 
-/// Shortens the example of a violation to one line.
+/// Returns the first line of `text`, truncated to 120 characters.
 pub(super) fn short(text: &str) -> String {
     const LENGTH: usize = 120;
     let line = text.lines().next().unwrap_or("");
     match line.char_indices().nth(LENGTH) {
-        Some((at, _)) => format!("{}…", &line[..at]),
+        Some((end, _)) => format!("{}…", &line[..end]),
         None => line.to_string(),
     }
 }

@@ -1,4 +1,4 @@
-//! Puts a comparison into words that the terminal and the CI reports share.
+//! Formats a comparison of two sets of results, for the terminal and the CI reports.
 
 use super::cell::{NO_DATA, ZERO_LABELS, in_brackets, shelf, text};
 use crate::check::Property;
@@ -8,7 +8,7 @@ use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::results::numbers::{Statistic, Zero};
 use crate::results::settings_table::StoredCell;
 
-/// The verdict in one sentence.
+/// Formats the overall verdict of a comparison.
 pub(super) fn answer(changes: &Changes) -> String {
     let worst = changes.rows.iter().map(|row| row.verdict).min();
     let names = row_names(changes.rows.iter().filter(|row| Some(row.verdict) == worst), 3);
@@ -22,10 +22,10 @@ pub(super) fn answer(changes: &Changes) -> String {
     }
 }
 
-/// Tells of a lost guarantee. A harm that the runs showed comes before one that is only possible.
+/// Describes a guarantee that was lost. A harm observed in the runs takes precedence over one that is only possible.
 fn lost_guarantee(changes: &Changes) -> Option<String> {
-    let mut seen = changes.rows.iter().filter(|row| has_seen_more_harm(row));
-    if let Some(loss) = seen.find_map(|row| row.lost_guarantee.clone()) {
+    let mut observed = changes.rows.iter().filter(|row| has_seen_more_harm(row));
+    if let Some(loss) = observed.find_map(|row| row.lost_guarantee.clone()) {
         return Some(loss);
     }
 
@@ -38,12 +38,12 @@ fn lost_guarantee(changes: &Changes) -> Option<String> {
     Some(format!("the new runs had more {}; and {possible}", row_names(harms, 2)))
 }
 
-fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, most: usize) -> String {
+fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, limit: usize) -> String {
     let names: Vec<_> = rows.into_iter().map(name).collect();
-    truncated_list(names.iter().map(String::as_str), most)
+    truncated_list(names.iter().map(String::as_str), limit)
 }
 
-/// Whether the new runs had more of a harm, as opposed to only allowing it.
+/// Returns whether the new runs actually had more of a harm, rather than merely allowing it.
 fn has_seen_more_harm(row: &Change) -> bool {
     row.verdict <= ChangeVerdict::Undecided && row.new_runs_with > Some(0) && row.old.is_some() && row.new > row.old
 }
@@ -57,7 +57,7 @@ pub(super) fn in_setting(row: &Change, measure: &str) -> String {
     if row.setting.is_empty() { measure.into() } else { format!("{}: {measure}", row.setting) }
 }
 
-/// The label of a metric or a property.
+/// Returns the label of a metric or a property.
 fn metric_label(path: &str) -> String {
     match Metric::from_path(path) {
         Some(metric) => metric.label(),
@@ -66,31 +66,31 @@ fn metric_label(path: &str) -> String {
     }
 }
 
-/// Describes what was compared, naming at most `edits` of the changes to the scenario.
-pub(super) fn heading(changes: &Changes, edits: usize) -> String {
-    let (fewest, most) = changes.seeds;
-    let from = if fewest < most { format!("{} to ", with_commas(fewest as u64)) } else { String::new() };
-    let edits = truncated_list(changes.edits.iter().map(String::as_str), edits);
+/// Describes what was compared, listing at most `max_edits` changes to the scenario.
+pub(super) fn heading(changes: &Changes, max_edits: usize) -> String {
+    let (min_seeds, max_seeds) = changes.seeds;
+    let from = if min_seeds < max_seeds { format!("{} to ", with_commas(min_seeds as u64)) } else { String::new() };
+    let edits = truncated_list(changes.edits.iter().map(String::as_str), max_edits);
     let separator = if edits.is_empty() { "" } else { "; " };
-    format!("{} → {}: {from}{}{separator}{edits}", changes.old, changes.new, pluralize(most, "seed"))
+    format!("{} → {}: {from}{}{separator}{edits}", changes.old, changes.new, pluralize(max_seeds, "seed"))
 }
 
-/// The rows that show a difference, the most urgent first, and the others.
+/// Splits the rows into those that differ, most urgent first, and the rest.
 pub(super) fn changed_and_unchanged_rows(changes: &Changes) -> (Vec<&Change>, Vec<&Change>) {
-    let (mut notable, quiet): (Vec<_>, Vec<_>) =
+    let (mut changed, unchanged): (Vec<_>, Vec<_>) =
         changes.rows.iter().partition(|row| row.verdict <= ChangeVerdict::TooRare);
     // Harms that occurred are listed before harms that have only become possible.
     let is_only_possible = |row: &Change| row.lost_guarantee.is_some() && !has_seen_more_harm(row);
-    let has_possible = notable.iter().any(|row| is_only_possible(row));
-    notable.sort_by_key(|row| {
+    let has_possible = changed.iter().any(|row| is_only_possible(row));
+    changed.sort_by_key(|row| {
         let leads = has_possible && has_seen_more_harm(row);
         (!leads, leads && !row.is_permanent_harm, row.verdict)
     });
-    notable.extend(&changes.also_changed);
-    (notable, quiet)
+    changed.extend(&changes.also_changed);
+    (changed, unchanged)
 }
 
-/// The name of a row, its old and new value, and its verdict.
+/// Formats the cells of a row: name, old value, new value and verdict.
 pub(super) fn cells(row: &Change) -> [String; 4] {
     let number = |value: f64| match &row.unit[..] {
         "per_s" => format!("{}/s", compact_number(value)),
@@ -123,7 +123,7 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
     [name(row), old, value(row.new, row.new_cell, row.new_runs_with, row.new_guaranteed), verdict]
 }
 
-/// The commands that repeat the worst runs of these rows, each once.
+/// Returns the commands that reproduce the worst runs of `rows`, without duplicates.
 pub(super) fn replays<'a>(rows: &[&'a Change]) -> impl Iterator<Item = &'a str> {
     let mut seen = std::collections::BTreeSet::new();
     rows.iter().filter_map(|row| row.replay.as_deref()).filter(move |command| seen.insert(*command))

@@ -1,4 +1,4 @@
-//! Wording about harms that screens, pages and figures share: the causes of lost writes, and the worst settings.
+//! Text about harms that is shared by the terminal, pages and figures: causes of lost writes, and per-run counts.
 
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::total::Harm;
@@ -7,12 +7,12 @@ use crate::measure::humanize::{compact_number, pluralize, precise_percent, round
 use crate::measure::metrics::LossCause;
 use crate::results::summary::SettingOfSweep;
 
-/// The phrase that follows "lost", such as ` with an expired hint`, with the most frequent cause first. `of`
-/// returns the count of a metric.
-pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
-    let counted =
-        LossCause::EACH.iter().filter_map(|cause| Some((of(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
-    let mut causes = Vec::from_iter(counted);
+/// Formats the causes of lost writes as a phrase to follow "lost", such as ` with an expired hint`. The most frequent
+/// cause comes first. `count` returns the value of a metric.
+pub(super) fn loss_causes(count: impl Fn(&Metric) -> Option<f64>) -> String {
+    let counts =
+        LossCause::EACH.iter().filter_map(|cause| Some((count(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
+    let mut causes = Vec::from_iter(counts);
     causes.sort_by(|a, b| b.0.total_cmp(&a.0));
     causes.into_iter().map(|(_, cause)| lost_to(cause)).collect::<Vec<_>>().join(" or")
 }
@@ -35,19 +35,19 @@ pub(super) fn lost_to(cause: LossCause) -> &'static str {
     }
 }
 
-/// The harms with the greatest share, in their original order. Shares that are printed alike count as a tie.
-pub(super) fn worst<'a>(all: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
-    let most = precise_percent(all.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
-    all.filter(|harm| harm.total > 0 && precise_percent(harm.fraction) == most).collect()
+/// Returns the harms with the highest rate, in their original order. Rates that print identically count as tied.
+pub(super) fn worst<'a>(harms: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
+    let max_rate = precise_percent(harms.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
+    harms.filter(|harm| harm.total > 0 && precise_percent(harm.fraction) == max_rate).collect()
 }
 
-/// A count divided by its runs. The sum would grow with the seeds.
+/// Formats `total` as a mean per run, since the total grows with the number of seeds.
 pub(super) fn per_run(total: f64, runs: usize) -> String {
     let mean = total / runs.max(1) as f64;
     compact_number(if mean < 100.0 { round_significant(mean, 3) } else { mean.round() })
 }
 
-/// `1.5 removed items per run`, or for a single run `3 removed items`.
+/// Formats a count such as `1.5 removed items per run`, or `3 removed items` for a single run.
 pub(super) fn counted_per_run(total: u64, runs: usize, noun: &str) -> String {
     if runs <= 1 {
         return pluralize(total, noun);
@@ -56,7 +56,7 @@ pub(super) fn counted_per_run(total: u64, runs: usize, noun: &str) -> String {
     format!("{} {noun}{plural} per run", per_run(total as f64, runs))
 }
 
-/// `1.5 removed items per run came back, in 2 of 4 runs`.
+/// Formats a sentence such as `1.5 removed items per run came back, in 2 of 4 runs`.
 pub(super) fn per_run_sentence(setting: &SettingOfSweep, kind: CheckHarmKind, total: u64) -> String {
     let (subject, predicate) = kind.declaration().sentence;
     let sentence = format!("{} {predicate}", counted_per_run(total, setting.runs, subject));
@@ -66,7 +66,7 @@ pub(super) fn per_run_sentence(setting: &SettingOfSweep, kind: CheckHarmKind, to
     }
 }
 
-/// The runs that had a harm, where others had none. A share of all operations would hide that.
+/// The number of runs with a harm that occurred in only some runs. A rate over all operations would hide this.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct SomeRuns {
     harmed: usize,
@@ -74,22 +74,22 @@ pub(super) struct SomeRuns {
 }
 
 impl SomeRuns {
-    /// `None` if all runs had the harm, or none is known to.
-    pub fn new(harmed: usize, all: usize) -> Option<SomeRuns> {
-        (1..all).contains(&harmed).then_some(SomeRuns { harmed, all })
+    /// Returns `None` if the harm occurred in all runs, or is not known to have occurred in any.
+    pub fn new(affected: usize, total: usize) -> Option<SomeRuns> {
+        (1..total).contains(&affected).then_some(SomeRuns { harmed: affected, all: total })
     }
 
-    /// For one of the rarer harms.
+    /// Looks up the affected runs for one of the rarer harms of a setting.
     pub fn of_harm(setting: &SettingOfSweep, kind: CheckHarmKind) -> Option<SomeRuns> {
         SomeRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
     }
 
-    /// `in 6 of 12 runs`.
+    /// Formats the count as in `in 6 of 12 runs`.
     pub fn words(self) -> String {
         format!("in {} of {}", with_commas(self.harmed as u64), pluralize(self.all, "run"))
     }
 
-    /// `(6/12)`, which follows the number in a cell.
+    /// Formats the count as in `(6/12)`, to follow the number in a cell.
     pub fn mark(self) -> String {
         format!("({}/{})", self.harmed, self.all)
     }

@@ -1,9 +1,9 @@
-//! The account of an import on a terminal.
+//! Formats the findings of `import` for the terminal.
 
 use super::terminal::{BOLD, RESET, paragraph};
 use crate::import::{Finding, Findings};
 
-/// Formats the lists, with a line for each finding: its subject, its text, and its source in parentheses.
+/// Formats the findings by category, one per line: subject, text, and source in parentheses.
 pub fn text(findings: &Findings, width: usize) -> String {
     const SUBJECT_MAX: usize = 22;
     let lists = [
@@ -13,15 +13,15 @@ pub fn text(findings: &Findings, width: usize) -> String {
         ("Warnings, and what would resolve them", &findings.warnings),
     ];
     let lengths = lists.iter().flat_map(|(_, list)| *list).map(|finding| finding.subject.chars().count());
-    let column = lengths.filter(|length| *length <= SUBJECT_MAX).max().unwrap_or(0);
+    let subject_width = lengths.filter(|length| *length <= SUBJECT_MAX).max().unwrap_or(0);
     let mut out = String::new();
     for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
         out += &format!("{BOLD}{title}{RESET}\n");
         for Finding { subject, text, source } in list {
             paragraph(
                 &mut out,
-                &format!("  {subject:<column$}  "),
-                column + 4,
+                &format!("  {subject:<subject_width$}  "),
+                subject_width + 4,
                 &format!("{text} ({source})"),
                 width,
                 "",

@@ -1,6 +1,6 @@
-//! Results as people and CI systems read them: figures, pages and text. Nothing here prints.
+//! Renders results for people and CI systems, as figures, HTML pages and text. Nothing here prints.
 //!
-//! The views of a run or a sweep get its stored results and nothing else, so they cannot disagree.
+//! All views of a run or a sweep are built only from its stored results, so they cannot disagree.
 
 mod cases;
 mod caveats;
@@ -36,14 +36,14 @@ mod topics;
 #[doc(hidden)]
 pub use crate::released::view::*;
 
-/// The sentence that says which assumed delays the latencies depend on, naming at most `named`; `None` without any.
-fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
-    let some = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), named);
+/// Formats a notice that latencies depend on the assumed delays in `paths`, or returns `None` if there are none.
+fn assumed_delays(paths: &[String], max_listed: usize) -> Option<String> {
+    let list = crate::measure::humanize::truncated_list(paths.iter().map(String::as_str), max_listed);
     if paths.is_empty() {
         return None;
     }
-    Some(format!("Latencies rest on assumed delays: {some}"))
+    Some(format!("Latencies rest on assumed delays: {list}"))
 }
 
-/// The notice for results with `assumes_one_worker`. That default can change the share of stale reads tenfold.
+/// The notice for results with `assumes_one_worker`. That default can change the stale read rate tenfold.
 const ONE_WORKER: &str = "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";

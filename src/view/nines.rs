@@ -1,4 +1,4 @@
-//! Nines as JSON and CSV.
+//! Formats the results of `nines` as JSON and CSV.
 
 use serde_json::{Value as Json, json};
 
@@ -7,12 +7,12 @@ use crate::encoding::rounded;
 use crate::measure::metrics::RiskKind;
 use crate::results::tables::{self, texts};
 
-/// The name of the file with the likeliest loss of a setting.
+/// Returns the name of the scenario file that shows a setting's most likely data loss.
 pub fn story_file(row: &SettingRisks) -> String {
     format!("loss-{}.json", row.setting)
 }
 
-/// The numbers of a setting that have no interval.
+/// Returns the metrics of a setting that have no confidence interval.
 fn plain_numbers(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
     [
         ("loss.per_year", row.losses_per_year),
@@ -21,7 +21,7 @@ fn plain_numbers(row: &SettingRisks) -> [(&'static str, Option<f64>); 3] {
     ]
 }
 
-/// A risk as JSON. A count of outages is not a probability, so it gets no nines.
+/// Converts a risk to JSON. A count of outages is not a probability, so it gets no `nines` key.
 fn of_risk(kind: RiskKind, risk: Risk) -> Json {
     let mut json = json!({ "value": rounded(risk.value), "low": rounded(risk.low), "high": rounded(risk.high) });
     if !kind.is_count() {
@@ -30,16 +30,16 @@ fn of_risk(kind: RiskKind, risk: Risk) -> Json {
     json
 }
 
-/// The risks from simulated episodes as JSON, each with the calculated value that it cross-checks.
+/// Converts the risks from simulated episodes to JSON, each with the analytic value that it cross-checks.
 fn of_check(check: &Check) -> Json {
-    let of_kind = |(at, kind): (usize, &RiskKind)| {
-        let episodes = check.risks[at].map(|risk| of_risk(*kind, risk));
-        (kind.word(), json!({ "sum": rounded(check.sums[at]), "episodes": episodes }))
+    let entry = |(index, kind): (usize, &RiskKind)| {
+        let episodes = check.risks[index].map(|risk| of_risk(*kind, risk));
+        (kind.word(), json!({ "sum": rounded(check.sums[index]), "episodes": episodes }))
     };
-    Check::KINDS.iter().enumerate().map(of_kind).collect()
+    Check::KINDS.iter().enumerate().map(entry).collect()
 }
 
-/// All results. `hash` identifies the scenario.
+/// Returns all results as JSON. `hash` identifies the scenario.
 pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[SettingRisks], notices: &[String]) -> Json {
     let setting = |row: &SettingRisks| {
         let values: Json = row.values.iter().cloned().collect();
@@ -78,7 +78,7 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[SettingRisks], notices:
     })
 }
 
-/// The estimates as CSV, with a row for each number. An inconclusive estimate has an empty value.
+/// Returns the estimates as CSV, with one row per metric. An inconclusive estimate has an empty value.
 pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
     let mut lines = vec![[texts(&["setting"]), axes.to_vec(), texts(&["metric", "value", "low", "high"])].concat()];
     for row in rows {
@@ -92,17 +92,18 @@ pub fn csv(axes: &[String], rows: &[SettingRisks]) -> Vec<u8> {
             }));
             lines.push(line);
         };
-        let ends = |risk: Option<Risk>| risk.map_or([None; 3], |risk| [risk.value, risk.low, risk.high].map(Some));
+        let with_interval =
+            |risk: Option<Risk>| risk.map_or([None; 3], |risk| [risk.value, risk.low, risk.high].map(Some));
         for &kind in RiskKind::ALL.iter().filter(|&&kind| row.findings[kind as usize] != Finding::Impossible) {
-            write(kind.word().into(), ends(row.risk(kind)));
+            write(kind.word().into(), with_interval(row.risk(kind)));
             if !kind.is_count() {
                 let nines = row.risk(kind).map(|risk| (risk.nines(), risk.nines_interval()));
-                let nines = nines.map_or([None; 3], |(at, ends)| [at, ends.0, ends.1].map(Some));
+                let nines = nines.map_or([None; 3], |(value, interval)| [value, interval.0, interval.1].map(Some));
                 write(format!("{}.nines", kind.word()), nines);
             }
         }
         for (kind, risk) in row.check.iter().flat_map(|check| Check::KINDS.into_iter().zip(check.risks)) {
-            write(format!("{}.episodes", kind.word()), ends(risk));
+            write(format!("{}.episodes", kind.word()), with_interval(risk));
         }
         for (metric, value) in plain_numbers(row).into_iter().filter(|(_, value)| value.is_some()) {
             write(metric.into(), [value, None, None]);

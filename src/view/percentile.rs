@@ -1,4 +1,4 @@
-//! A latency percentile that provides both its label and its column, so that no view can mismatch them.
+//! Latency percentiles. One type provides both the label and the column name, so that no view can mismatch them.
 //!
 //! A plain `P99` covers successful operations, pooled over all runs. Every other variant says so in its label.
 
@@ -13,10 +13,10 @@ use crate::results::tables::POOLED;
 pub(super) const WITH_FAILURES: &str = "with failures";
 pub(super) const WRITE_FAILS_WITH_READ: &str = "the write of an update fails if its read does";
 
-/// Nobody runs more seeds than this for one percentile.
+/// The largest seed count worth suggesting for one percentile.
 const SEEDS_MAX: u64 = 1_000;
 
-/// A name such as `P99.9`, or `max`.
+/// Returns a label such as `P99.9` or `max`.
 pub(super) fn name_of(stat: Stat) -> String {
     match stat.word().strip_prefix('p') {
         Some(digits) => format!("P{}", percentile_from_digits(digits)),
@@ -24,7 +24,7 @@ pub(super) fn name_of(stat: Stat) -> String {
     }
 }
 
-/// Says what the P99.9 of some operations would take in each window of a table, if any lacks it.
+/// Returns a hint on the samples or seeds needed for P99.9, if a window of `table` lacks it for any of `classes`.
 pub(super) fn p999_hint(
     sweep: &SummaryOfSweep,
     table: &[Outcome],
@@ -45,7 +45,7 @@ pub(super) fn p999_hint(
         [class] => format!("{} P99.9", class.as_str()),
         _ => "P99.9".into(),
     };
-    // Random faults give each seed other phases.
+    // With random faults, the phases differ from seed to seed.
     let is_random = sweep.setup.as_ref().is_some_and(|setup| !setup.drawn.is_empty());
     if seeds > SEEDS_MAX || is_random || sweep.chooses_its_seeds {
         Some(format!("{subject} needs 10,000 samples"))
@@ -64,7 +64,7 @@ pub(super) struct Percentile<'a> {
 }
 
 impl<'a> Percentile<'a> {
-    /// The percentile that a metric path names, in one run or pooled as for bounds. `None` for other metrics.
+    /// Parses a metric path as a percentile of one run, or pooled as for bounds. Returns `None` for other metrics.
     pub fn of_metric(path: &'a str) -> Option<Percentile<'a>> {
         let [op, kind @ ("latency" | "latency_ok"), stat] = path.splitn(3, '.').collect::<Vec<_>>()[..] else {
             return None;
@@ -73,39 +73,40 @@ impl<'a> Percentile<'a> {
         Some(Percentile { op, digits, has_failures: kind == "latency", is_median_of_runs: false })
     }
 
-    /// The percentile in a column of `summary.csv` or `windows.csv`.
+    /// Parses the name of a column of `summary.csv` or `windows.csv`.
     pub fn in_file(column: &'a str) -> Option<Percentile<'a>> {
         let pooled = column.strip_prefix(POOLED);
         Some(Percentile { is_median_of_runs: pooled.is_none(), ..Percentile::of_metric(pooled.unwrap_or(column))? })
     }
 
-    /// The percentile in a column of the table of settings.
+    /// Returns the percentile shown in a column of the settings table.
     pub fn in_table(column: &'a Column) -> Option<Percentile<'a>> {
         Some(Percentile { is_median_of_runs: column.average == Average::Median, ..Percentile::of_metric(&column.of)? })
     }
 
-    /// The plain percentile, followed by its fallbacks for results that do not store it.
+    /// Returns the plain percentile, followed by its fallbacks for results that do not store it.
     pub fn by_preference(op: &'a str, digits: &'a str) -> [Percentile<'a>; 4] {
         [(false, false), (true, false), (false, true), (true, true)]
             .map(|(has_failures, is_median_of_runs)| Percentile { op, digits, has_failures, is_median_of_runs })
     }
 
-    /// The name of this percentile's column in `summary.csv` and `windows.csv`.
+    /// Returns the name of this percentile's column in `summary.csv` and `windows.csv`.
     pub fn column(self) -> String {
         let prefix = if self.is_median_of_runs { "" } else { POOLED };
         format!("{prefix}{}.latency{}.p{}_ms", self.op, if self.has_failures { "" } else { "_ok" }, self.digits)
     }
 
-    /// A label such as `P99 of gets with failures, median of runs`, where `after` is ` of gets`.
-    pub fn label(self, after: &str) -> String {
-        let parts = self.lines(after);
+    /// Returns a label such as `P99 of gets with failures, median of runs`, where `suffix` is ` of gets`.
+    pub fn label(self, suffix: &str) -> String {
+        let parts = self.lines(suffix);
         format!("{} {}", parts[0], parts[1..].join(", ")).trim_end().into()
     }
 
-    /// The label for a narrow heading.
-    pub fn lines(self, after: &str) -> Vec<String> {
-        let others = [self.has_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
-        let name = format!("P{}{after}", percentile_from_digits(self.digits));
-        [name].into_iter().chain(others.into_iter().flatten().map(String::from)).collect()
+    /// Returns the label split into lines, for a narrow heading.
+    pub fn lines(self, suffix: &str) -> Vec<String> {
+        let qualifiers =
+            [self.has_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
+        let name = format!("P{}{suffix}", percentile_from_digits(self.digits));
+        [name].into_iter().chain(qualifiers.into_iter().flatten().map(String::from)).collect()
     }
 }

@@ -19,7 +19,7 @@ use crate::results::summary::of_run::number;
 use crate::results::tables::{self, texts};
 use crate::scenario::sweep::renamed;
 
-/// The four metrics that are shown for each step of the ladder.
+/// Returns the four metrics shown for each step of the ladder.
 fn headlines() -> [Metric; 4] {
     let p999 = |op| Metric::Latency(op, Stat::P999);
     [
@@ -30,7 +30,7 @@ fn headlines() -> [Metric; 4] {
     ]
 }
 
-/// The name of a row: its setting and client group, and `n=3 r=1 w=2`.
+/// Formats the name of a row: its setting, client group, and quorums such as `n=3 r=1 w=2`.
 fn name(row: &Row) -> String {
     let mut parts: Vec<String> = row.values.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
     parts.extend(row.client.iter().map(|client| format!("client {client}")));
@@ -45,7 +45,6 @@ fn name(row: &Row) -> String {
     parts.join("  ")
 }
 
-/// The human-readable name of a metric.
 fn metric_label(metric: &Metric) -> String {
     match metric {
         Metric::FreshAt(After(Span::ZERO)) => "fresh at 0ms".into(),
@@ -56,13 +55,13 @@ fn metric_label(metric: &Metric) -> String {
     }
 }
 
-/// The name of a latency statistic, such as `get P99.9`.
+/// Returns the name of a latency statistic, such as `get P99.9`.
 fn latency_name(op: MetricOp, stat: Stat) -> String {
-    let word = stat.word();
-    format!("{} P{}", op.word(), word.strip_prefix('p').map_or(word.into(), percentile_from_digits))
+    let name = stat.word();
+    format!("{} P{}", op.word(), name.strip_prefix('p').map_or(name.into(), percentile_from_digits))
 }
 
-/// A number with as many digits as a reader needs.
+/// Formats a value with a precision suited to its unit and magnitude.
 fn digits(value: f64, unit: Unit) -> String {
     let places = match (unit, value.abs()) {
         _ if !value.is_finite() => return if value.is_nan() { "–".into() } else { "∞".into() },
@@ -83,7 +82,7 @@ fn error(estimate: Option<Estimate>) -> String {
     let Some(error) = estimate.map(|estimate| estimate.error).filter(|error| error.is_finite()) else {
         return String::new();
     };
-    let places = [10.0, 1.0, 0.1, 0.01, 0.001, 0.0001].iter().position(|least| error >= *least).unwrap_or(6);
+    let places = [10.0, 1.0, 0.1, 0.01, 0.001, 0.0001].iter().position(|threshold| error >= *threshold).unwrap_or(6);
     plain(format!("{error:.places$}").parse().unwrap_or(error))
 }
 
@@ -92,9 +91,9 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
         // The guard excludes `inf - inf` and missing values.
         Some((from, to)) if (to.value - from.value).is_finite() => {
             let text = digits(to.value - from.value, unit);
-            let is_nothing = text.chars().all(|c| matches!(c, '0' | '.' | '-'));
+            let is_zero = text.chars().all(|c| matches!(c, '0' | '.' | '-'));
             match text.strip_prefix('-') {
-                _ if is_nothing => "0".into(),
+                _ if is_zero => "0".into(),
                 Some(_) => text,
                 None => format!("+{text}"),
             }
@@ -103,21 +102,21 @@ fn difference(from: Option<Estimate>, to: Option<Estimate>, unit: Unit) -> Strin
     }
 }
 
-/// The prediction as text for a terminal.
+/// Formats the prediction for the terminal.
 pub fn text(title: &Title<'_>, rows: &[Row], options: &PredictionOptions) -> String {
     let mut out = String::new();
     terminal::head(&mut out, title);
-    let about = format!(
+    let description = format!(
         "WARS model, {}, seed {}; ± is one standard error",
         humanize::pluralize(options.trials, "trial"),
         options.seed
     );
-    paragraph(&mut out, "", 0, &about, title.width, DIM);
-    for (number, row) in rows.iter().enumerate() {
+    paragraph(&mut out, "", 0, &description, title.width, DIM);
+    for (index, row) in rows.iter().enumerate() {
         let _ = writeln!(out, "\n{}{}{RESET}", terminal::BOLD, name(row));
         numbers(&mut out, row, options);
-        // Settings that differ in R and W only have the same table.
-        if !row.all.is_empty() && !rows[..number].iter().any(|other| other.all == row.all) {
+        // Settings that differ only in R and W have the same table.
+        if !row.all.is_empty() && !rows[..index].iter().any(|other| other.all == row.all) {
             all_quorums_table(&mut out, row, options);
         }
         ladder(&mut out, row, options);
@@ -141,12 +140,12 @@ fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
         header.push("difference");
     }
     let mut rows = table(&header.iter().map(ToString::to_string).collect::<Vec<_>>());
-    for (at, metric) in options.metrics.iter().enumerate() {
+    for (index, metric) in options.metrics.iter().enumerate() {
         let unit = metric.unit();
-        let predicted = row.predicted.as_ref().and_then(|numbers| numbers[at]);
+        let predicted = row.predicted.as_ref().and_then(|numbers| numbers[index]);
         let mut cells = vec![metric_label(metric), value(predicted, unit), error(predicted)];
         if let Some(simulated) = &row.simulated {
-            let simulated = simulated[at];
+            let simulated = simulated[index];
             cells.push(value(simulated, unit));
             if has_errors {
                 cells.push(error(simulated));
@@ -160,9 +159,9 @@ fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
 
 fn all_quorums_table(out: &mut String, row: &Row, options: &PredictionOptions) {
     let columns: Vec<usize> = (0..options.metrics.len())
-        .filter(|&at| {
+        .filter(|&index| {
             matches!(
-                options.metrics[at],
+                options.metrics[index],
                 Metric::FreshAt(After(Span::ZERO))
                     | Metric::Visibility(VisibilityQuantile::P99 | VisibilityQuantile::P999)
                     | Metric::Latency(_, Stat::P50 | Stat::P999)
@@ -170,7 +169,7 @@ fn all_quorums_table(out: &mut String, row: &Row, options: &PredictionOptions) {
         })
         .collect();
     let _ = writeln!(out, "\n  {DIM}every R and W for N = {}, from the same trials{RESET}", row.question.n);
-    let names = columns.iter().map(|&at| match &options.metrics[at] {
+    let names = columns.iter().map(|&index| match &options.metrics[index] {
         Metric::Visibility(q) => format!("{} % after", percentile_from_digits(&q.word()[1..])),
         Metric::Latency(op, stat) => latency_name(*op, *stat),
         metric => metric_label(metric),
@@ -178,15 +177,15 @@ fn all_quorums_table(out: &mut String, row: &Row, options: &PredictionOptions) {
     let header: Vec<String> = ["r".to_string(), "w".to_string()].into_iter().chain(names).collect();
     let mut rows = table(&header);
     for (r, w, numbers) in &row.all {
-        let cells = columns.iter().map(|&at| value(numbers[at], options.metrics[at].unit()));
+        let cells = columns.iter().map(|&index| value(numbers[index], options.metrics[index].unit()));
         rows.add_row([r.to_string(), w.to_string()].into_iter().chain(cells).collect::<Vec<_>>());
     }
     out.push_str(&align(&mut rows, 0));
 }
 
-/// The human-readable name of a step of the ladder. JSON and CSV keep the raw names, which programs rely on.
-fn rung_name(brings: &str) -> &str {
-    match brings {
+/// Returns the display name of a step of the ladder. JSON and CSV keep the raw names, which programs rely on.
+fn rung_name(mechanism: &str) -> &str {
+    match mechanism {
         "its conditions" => "model, simulated",
         "+ loss, order, pipes" => "+ loss, order, bandwidth",
         other => other,
@@ -194,27 +193,27 @@ fn rung_name(brings: &str) -> &str {
 }
 
 fn ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
-    let (Some(model), Some(top)) = (&row.predicted, row.ladder.last()) else { return };
+    let (Some(model), Some(last_step)) = (&row.predicted, row.ladder.last()) else { return };
     let columns: Vec<usize> =
         headlines().iter().filter_map(|metric| options.metrics.iter().position(|other| other == metric)).collect();
     let header = ["", "fresh", "", "99 %", "", "get P99.9", "", "put P99.9", ""];
     let mut rows = table(&header.map(String::from));
-    let mut line = |name: &str, numbers: &Numbers, before: Option<&Numbers>| {
+    let mut add_row = |name: &str, numbers: &Numbers, previous: Option<&Numbers>| {
         let mut cells = vec![name.to_string()];
-        for &at in &columns {
-            let unit = options.metrics[at].unit();
-            cells.push(value(numbers[at], unit));
-            cells.push(before.map_or(String::new(), |before| difference(before[at], numbers[at], unit)));
+        for &index in &columns {
+            let unit = options.metrics[index].unit();
+            cells.push(value(numbers[index], unit));
+            cells.push(previous.map_or(String::new(), |previous| difference(previous[index], numbers[index], unit)));
         }
         rows.add_row(cells);
     };
-    line("model", model, None);
-    let mut before = model;
-    for (brings, numbers) in &row.ladder {
-        line(rung_name(brings), numbers, Some(before));
-        before = numbers;
+    add_row("model", model, None);
+    let mut previous = model;
+    for (mechanism, numbers) in &row.ladder {
+        add_row(rung_name(mechanism), numbers, Some(previous));
+        previous = numbers;
     }
-    line("total", &top.1, Some(model));
+    add_row("total", &last_step.1, Some(model));
     let _ = writeln!(
         out,
         "\n  {DIM}one effect per line: share of reads fresh at 0ms, time until 99 % are fresh, latencies (ms){RESET}"
@@ -222,7 +221,7 @@ fn ladder(out: &mut String, row: &Row, options: &PredictionOptions) {
     out.push_str(&align(&mut rows, 1));
 }
 
-/// The prediction as JSON.
+/// Formats the prediction as JSON.
 pub fn json(name: &str, rows: &[Row], options: &PredictionOptions, notices: &[String]) -> Json {
     let numbers = |numbers: &Numbers| -> Json {
         let pairs = options.metrics.iter().zip(numbers).filter_map(|(metric, estimate)| {
@@ -237,13 +236,16 @@ pub fn json(name: &str, rows: &[Row], options: &PredictionOptions, notices: &[St
     let settings = rows.iter().map(|row| {
         let values: Json = row.values.iter().cloned().collect();
         let Question { n, r, w, .. } = row.question;
-        let all = row.all.iter().map(|(r, w, predicted)| json!({ "r": r, "w": w, "predicted": numbers(predicted) }));
-        let ladder =
-            row.ladder.iter().map(|(brings, simulated)| json!({ "adds": brings, "simulated": numbers(simulated) }));
+        let all_quorums =
+            row.all.iter().map(|(r, w, predicted)| json!({ "r": r, "w": w, "predicted": numbers(predicted) }));
+        let ladder = row
+            .ladder
+            .iter()
+            .map(|(mechanism, simulated)| json!({ "adds": mechanism, "simulated": numbers(simulated) }));
         json!({
             "setting": row.setting, "values": values, "client": row.client, "n": n, "r": r, "w": w,
             "predicted": row.predicted.as_ref().map(numbers), "simulated": row.simulated.as_ref().map(numbers),
-            "all": all.collect::<Vec<_>>(), "ladder": ladder.collect::<Vec<_>>(), "notes": row.notes,
+            "all": all_quorums.collect::<Vec<_>>(), "ladder": ladder.collect::<Vec<_>>(), "notes": row.notes,
         })
     });
     json!({
@@ -252,14 +254,15 @@ pub fn json(name: &str, rows: &[Row], options: &PredictionOptions, notices: &[St
     })
 }
 
-/// The prediction as CSV, with one number in each row.
+/// Formats the prediction as CSV, with one value per row.
 pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8> {
-    let head = ["client", "n", "r", "w", "source", "metric", "value", "error"];
+    let fixed_columns = ["client", "n", "r", "w", "source", "metric", "value", "error"];
     // An axis that has the name of a fixed column is renamed, as in the tables of a sweep.
-    let is_taken = |name: &str| head.contains(&name) || axes.iter().any(|axis| axis == name);
-    let columns =
-        axes.iter().map(|axis| if head.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() });
-    let mut lines = vec![[texts(&["setting"]), columns.collect(), texts(&head)].concat()];
+    let is_taken = |name: &str| fixed_columns.contains(&name) || axes.iter().any(|axis| axis == name);
+    let columns = axes
+        .iter()
+        .map(|axis| if fixed_columns.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() });
+    let mut lines = vec![[texts(&["setting"]), columns.collect(), texts(&fixed_columns)].concat()];
 
     for row in rows {
         for ([r, w], source, numbers) in numbers_by_source(row) {
@@ -278,23 +281,23 @@ pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8
     tables::csv(lines)
 }
 
-/// All numbers of a row, each with its R and W and the name of its source.
+/// Returns all sets of values in a row, each with its R and W and the name of its source.
 fn numbers_by_source(row: &Row) -> Vec<([usize; 2], &str, &Numbers)> {
-    let asked = [row.question.r, row.question.w].map(usize::from);
+    let configured = [row.question.r, row.question.w].map(usize::from);
     let mut sources = Vec::new();
     if let Some(numbers) = &row.predicted {
-        sources.push((asked, "predicted", numbers));
+        sources.push((configured, "predicted", numbers));
     }
     for (r, w, numbers) in &row.all {
-        if [*r, *w] != asked {
+        if [*r, *w] != configured {
             sources.push(([*r, *w], "predicted", numbers));
         }
     }
     if let Some(numbers) = &row.simulated {
-        sources.push((asked, "simulated", numbers));
+        sources.push((configured, "simulated", numbers));
     }
     for (step, numbers) in &row.ladder {
-        sources.push((asked, step, numbers));
+        sources.push((configured, step, numbers));
     }
     sources
 }

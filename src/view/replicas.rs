@@ -33,14 +33,14 @@ pub(super) fn describe(run: &SummaryOfRun) -> Option<(SyncState, String)> {
     Some((state, text))
 }
 
-/// Whether the only fault lasts until the load ends, so that no client sees the recovery.
+/// Returns whether the only fault lasts until the load ends, so that no client sees the recovery.
 #[cfg(feature = "cli")]
 pub(super) fn load_ends_in_fault(table: &[Outcome], setup: Option<&Setup>) -> bool {
-    let has = |window| table.iter().any(|outcome| outcome.window == window);
-    has(Window::During) && !has(Window::After) && setup.is_some_and(|setup| !setup.has_several_faults)
+    let has_window = |window| table.iter().any(|outcome| outcome.window == window);
+    has_window(Window::During) && !has_window(Window::After) && setup.is_some_and(|setup| !setup.has_several_faults)
 }
 
-/// Results before format 15 record only when all copies were durable.
+/// Fallback for results before format 15, which record only when all copies became durable.
 fn describe_durability(run: &SummaryOfRun) -> Option<(SyncState, String)> {
     let times = run.faults.iter().filter(|fault| fault.hits > 0).filter_map(|fault| fault.recovery_ms);
     let longest = times.map(|ms| ms.number().unwrap_or(f64::INFINITY)).reduce(f64::max)?;
@@ -71,7 +71,7 @@ fn ongoing_fault(run: &SummaryOfRun) -> Option<String> {
     })
 }
 
-/// The only node that a fault has crashed or paused.
+/// Returns the node that a fault crashed or paused, if there is exactly one.
 fn stopped_node(fault: &FaultOutcome) -> Option<&str> {
     match (&fault.kind[..], &fault.nodes[..]) {
         ("crash" | "pause", [node]) => Some(node),

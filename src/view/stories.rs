@@ -1,4 +1,6 @@
-//! What the stories of an exhaustive check have shown, as plain data and as JSON.
+//! The findings of an exhaustive check, as plain data and as JSON.
+//!
+//! `campaign::exhaustive` searches the executions, which the output calls "stories".
 
 mod background;
 mod screen;
@@ -22,44 +24,47 @@ use crate::scenario::swarm::FaultKind;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 
-/// What the stories of one setting say about one property.
+/// The result of an exhaustive check for one property in one setting. A story is one execution that the check explores.
+#[doc(alias = "ExhaustiveFinding")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct StoryFinding {
     /// The name of the property, or of the metric that must be zero.
     pub property: String,
-    /// The setting in words; empty if there is only one.
+    /// A description of the setting, or empty if there is only one.
     pub setting: String,
-    /// What it means for the verdict. A violation passes if no expectation forbids it.
+    /// The effect on the verdict. A violation passes if no expectation forbids it.
     pub status: Status,
-    /// The fewest faults with which a story violates the property; `None` if no story that was tried does.
+    /// The minimum number of faults needed to violate the property, or `None` if no explored execution violates it.
     pub faults: Option<u32>,
-    /// No story with up to so many faults violates the property.
+    /// No execution with up to this many faults violates the property.
     pub survives: Option<u32>,
-    /// Why no story could have violated the property, or that `fail_fast` ended its search.
+    /// Why no execution could have violated the property, or a note that `fail_fast` ended its search.
     pub not_tested: Option<String>,
-    /// What happens in the violating story, in sentences.
+    /// The events of the counterexample, one sentence each.
     pub steps: Vec<String>,
-    /// Why that violates the property.
+    /// Why those events violate the property.
     pub cause: Option<String>,
-    /// The violating story as the text of a scenario. It expects the property, so it is a regression test.
+    /// The counterexample as scenario text. It expects the property to hold, so it serves as a regression test.
     pub story: Option<String>,
-    /// The shell command that repeats the story, once it has been written.
+    /// The shell command that replays the counterexample, once it has been written to a file.
     pub command: Option<String>,
     pub(crate) file_name: String,
-    /// `story` with control steps, if it fails the check.
+    /// `story` with control steps added, if it fails the check.
     pub(crate) with_control: Option<String>,
     /// The group of each client in `story`.
     pub(crate) client_groups: BTreeMap<String, String>,
     /// The shell command that writes `story` as a regression test.
     pub(crate) test_command: Option<String>,
-    /// Whether it gets a line also if nothing is wrong.
+    /// Whether the finding is listed even if nothing is wrong.
     pub(crate) is_of_interest: bool,
+    /// Whether an expectation names the property explicitly.
     pub(crate) is_named: bool,
     /// The value on each axis.
     values: Json,
 }
 
+/// The accumulated results of an exhaustive check over all settings.
 pub(crate) struct Report {
     pub name: String,
     pub limits: Limits,
@@ -67,23 +72,23 @@ pub(crate) struct Report {
     pub notices: Vec<String>,
     pub stories: u64,
     digest: xxhash_rust::xxh3::Xxh3Default,
-    /// The kinds of fault that some story has had, with [`FaultKind::Slow`] for late messages.
+    /// The fault kinds that occurred in some execution. [`FaultKind::Slow`] stands for late messages.
     had: Kinds,
-    /// Those that the stories of all settings could have.
+    /// The fault kinds that every setting allows.
     allowed: Vec<FaultKind>,
     pub is_interrupted: bool,
     /// The properties whose search `fail_fast` ended early in some setting.
     unfinished: Vec<String>,
-    /// Why its stories could not be written.
+    /// The error that prevented writing the counterexamples.
     pub output_error: Option<String>,
-    /// What else the clusters can suffer, and no story has.
+    /// Other failures that the clusters can suffer, but that no execution covers.
     beyond: BTreeSet<&'static str>,
     /// The owners of each key, if there is only one setting.
     keys: BTreeSet<Vec<String>>,
     has_one_setting: bool,
-    /// By the number of a setting: what becomes of each expectation.
+    /// How each expectation is handled, by setting number.
     handlings: BTreeMap<u32, Vec<Handling>>,
-    /// The classes of faults of a setting that has no other kind.
+    /// The fault classes that were not tried, for settings whose `chaos` has no other kind.
     untried_classes: BTreeSet<&'static str>,
     checklist: Checklist,
 }
@@ -111,16 +116,16 @@ impl Report {
         }
     }
 
-    pub fn add(&mut self, setting: &Setting, scope: &Scope, searched: Searched) -> Result<(), InputError> {
-        self.stories += searched.stories;
-        self.digest.update(&searched.digest.to_le_bytes());
+    pub fn add(&mut self, setting: &Setting, scope: &Scope, search: Searched) -> Result<(), InputError> {
+        self.stories += search.stories;
+        self.digest.update(&search.digest.to_le_bytes());
         self.allowed.retain(|kind| scope.kinds().has(*kind));
-        self.had = self.had.with(searched.tried);
-        self.is_interrupted |= searched.is_stopped;
+        self.had = self.had.with(search.tried);
+        self.is_interrupted |= search.is_stopped;
         self.beyond.extend(&scope.beyond);
         if self.has_one_setting {
-            for (number, case) in scope.cases.iter().enumerate() {
-                self.keys.insert(case.owners().map(|place| scope.name(number, place).into()).collect());
+            for (index, case) in scope.cases.iter().enumerate() {
+                self.keys.insert(case.owners().map(|position| scope.name(index, position).into()).collect());
             }
         }
         self.handlings.insert(setting.number, scope.handlings.clone());
@@ -133,25 +138,25 @@ impl Report {
             }
         }
 
-        for (goal, answer) in scope.goals.iter().zip(searched.answers) {
-            let mut finding = self.finding(setting, goal, &answer);
-            if searched.has_failed_fast && matches!(answer, Answer::Survived(_)) {
+        for (goal, outcome) in scope.goals.iter().zip(search.answers) {
+            let mut finding = self.finding(setting, goal, &outcome);
+            if search.has_failed_fast && matches!(outcome, Answer::Survived(_)) {
                 finding.not_tested = Some("--fail-fast left its search unfinished".into());
                 if !self.unfinished.contains(&finding.property) {
                     self.unfinished.push(finding.property.clone());
                 }
             }
             // A scenario that writes nothing has not passed, although it names no property.
-            if searched.stories == 0 {
+            if search.stories == 0 {
                 finding.status = Status::Inconclusive;
             }
-            if let Answer::Violated { story, spec, example } = answer {
+            if let Answer::Violated { story, spec, example } = outcome {
                 let (steps, cause) = telling::told(scope, &story, &spec, goal)?;
-                let about = about_a_story(&finding.property, story.faults);
-                finding.story = Some(scope.file_of(&spec, goal, &about));
+                let description = about_a_story(&finding.property, story.faults);
+                finding.story = Some(scope.file_of(&spec, goal, &description));
                 if goal.is_asserted() {
                     finding.with_control =
-                        with_control(&spec).map(|controlled| scope.file_of(&controlled, goal, &about));
+                        with_control(&spec).map(|controlled| scope.file_of(&controlled, goal, &description));
                 }
                 finding.client_groups = scope.client_groups(&story);
                 finding.steps = steps;
@@ -162,21 +167,21 @@ impl Report {
         Ok(())
     }
 
-    fn finding(&self, setting: &Setting, goal: &Goal, answer: &Answer) -> StoryFinding {
-        let (faults, survives, not_tested) = match answer {
+    fn finding(&self, setting: &Setting, goal: &Goal, outcome: &Answer) -> StoryFinding {
+        let (faults, survives, not_tested) = match outcome {
             Answer::Violated { story, .. } => (Some(story.faults), story.faults.checked_sub(1), None),
             Answer::Survived(faults) => (None, *faults, None),
-            Answer::NotTested(why) => (None, None, Some(why.to_string())),
+            Answer::NotTested(reason) => (None, None, Some(reason.to_string())),
         };
-        let status = match answer {
+        let status = match outcome {
             Answer::Violated { .. } if goal.is_asserted() => Status::Violated,
             Answer::NotTested(_) if goal.is_named() => Status::Inconclusive,
             Answer::Survived(faults) if *faults != Some(self.limits.faults) => Status::Inconclusive,
             Answer::Survived(_) if goal.must_break() => Status::Violated,
             _ => Status::Passed,
         };
-        let number = if self.has_one_setting { String::new() } else { format!("-{}", setting.number) };
-        let plain = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };
+        let suffix = if self.has_one_setting { String::new() } else { format!("-{}", setting.number) };
+        let sanitize = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };
         StoryFinding {
             property: goal.name(),
             setting: describe(&setting.values),
@@ -191,20 +196,21 @@ impl Report {
             client_groups: BTreeMap::new(),
             test_command: None,
             command: None,
-            file_name: format!("{}{number}-{}.json", self.name, String::from_iter(goal.name().chars().map(plain))),
+            file_name: format!("{}{suffix}-{}.json", self.name, String::from_iter(goal.name().chars().map(sanitize))),
             is_of_interest: goal.is_of_interest() || faults.is_some(),
             is_named: goal.is_named(),
             values: setting.values.iter().map(|value| value.axis.clone()).zip(labels(&setting.values)).collect(),
         }
     }
 
-    /// Makes the list of what was asked, once all settings were added. `expectations` are the user's own.
+    /// Builds the checklist of requested checks after all settings have been added. `expectations` are those written
+    /// by the user.
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
-        let because = "stories have no such fault, and `chaos` has no other";
+        let reason = "stories have no such fault, and `chaos` has no other";
         let classes = &self.untried_classes;
         let removed: Vec<_> =
-            classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), because, Excuse::None)).collect();
-        let handling = |number: usize, setting: u32| self.handlings[&setting][number];
+            classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), reason, Excuse::None)).collect();
+        let handling = |index: usize, setting: u32| self.handlings[&setting][index];
         let without_steps = Some("stories take the place of the script; `run` judges it");
         self.checklist =
             Checklist::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
@@ -214,7 +220,7 @@ impl Report {
         self.findings.iter().filter(|finding| finding.status == Status::Violated).count() as u64
     }
 
-    /// The line that reports a violation while the search is still running.
+    /// Formats the line that reports a violation while the search is still running.
     pub fn announcement(&self, setting: &Setting, goal: &Goal, faults: u32) -> String {
         let subject = screen::subject(&goal.name(), &describe(&setting.values));
         format!("{}: found a violation of {subject} ({})", self.name, pluralize(faults, "fault"))
@@ -236,16 +242,16 @@ impl Report {
         self.allowed.iter().copied().filter(|kind| self.had.has(*kind))
     }
 
-    /// What no story has had. A slow node is tried as far as late messages go.
+    /// Returns the faults that no execution had. Slow nodes are covered only to the extent of late messages.
     fn untried(&self) -> Vec<&'static str> {
         let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried().all(|tried| tried != *kind));
-        let words = kinds.map(|kind| match kind {
+        let labels = kinds.map(|kind| match kind {
             FaultKind::Slow if !self.had.has(kind) => "late messages",
             FaultKind::Slow => "delays beyond a timeout",
             FaultKind::Link => "lost messages",
             other => other.words(),
         });
-        words.chain(self.beyond.iter().copied()).collect()
+        labels.chain(self.beyond.iter().copied()).collect()
     }
 
     pub fn json(&self) -> Json {
@@ -272,11 +278,11 @@ impl Report {
     }
 }
 
-/// The parts of a scenario that stories treat differently.
+/// Returns notices about the parts of a scenario that the exhaustive search treats differently.
 fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> {
-    let is_ordered = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
-    let coordinates = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
-    let all = [
+    let has_fifo_links = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
+    let has_client_coordinators = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
+    let candidates = [
         (
             spec.clients.is_empty() && inherits_clients,
             "the scenario has no `clients`, so the stories have the clients and the `chaos` of its base",
@@ -286,19 +292,19 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
             "the scenario has no `clients`, so the stories get, put, update and delete",
         ),
         (!spec.script.is_empty(), "stories take the place of the scenario's `script`"),
-        (is_ordered, "in stories, a late message is overtaken also on a link with `fifo`"),
-        (coordinates, "in stories, a node coordinates for the clients that would do so themselves"),
+        (has_fifo_links, "in stories, a late message is overtaken also on a link with `fifo`"),
+        (has_client_coordinators, "in stories, a node coordinates for the clients that would do so themselves"),
     ];
-    all.into_iter().filter(|(applies, _)| *applies).map(|(_, notice)| notice.into())
+    candidates.into_iter().filter(|(applies, _)| *applies).map(|(_, notice)| notice.into())
 }
 
-/// The `about` of a story's file.
+/// Returns the `about` text of a counterexample file.
 fn about_a_story(property: &str, faults: u32) -> String {
     format!("A test of {property}: a story with {}.", pluralize(faults, "fault"))
 }
 
-/// Whether [`about_a_story`] has made this text.
+/// Returns whether `about` was generated by `counterexample_about`.
 pub(crate) fn is_about_a_story(about: &str) -> bool {
-    let has_its_end = about.ends_with(" fault.") || about.ends_with(" faults.");
-    about.starts_with("A test of ") && about.contains(": a story with ") && has_its_end
+    let has_suffix = about.ends_with(" fault.") || about.ends_with(" faults.");
+    about.starts_with("A test of ") && about.contains(": a story with ") && has_suffix
 }

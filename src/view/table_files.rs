@@ -1,4 +1,4 @@
-//! A table as CSV, Markdown and LaTeX. Whatever a label holds stays text.
+//! Exports a table as CSV, Markdown or LaTeX. Labels are escaped, so they never become markup.
 
 mod latex;
 
@@ -9,7 +9,7 @@ use crate::measure::humanize::round_significant;
 use crate::plot::grids::Cell;
 use crate::plot::table::Table;
 
-/// The header and the rows of the CSV file. Each number has three columns, and shares are fractions.
+/// Returns the CSV header and records. Each value takes three columns (value, low, high), and rates are fractions.
 pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
     let has_settings = table.rows.iter().any(|row| row.setting.is_some());
     let mut header = Vec::new();
@@ -38,7 +38,7 @@ pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
     records
 }
 
-/// The two lines of the header, and a line for each row.
+/// Returns the two Markdown header lines as one string, and one line per row.
 pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
     let line = |cells: Vec<String>| {
         format!("| {} |", cells.iter().map(|cell| literal(cell, "\\|")).collect::<Vec<_>>().join(" | "))
@@ -47,7 +47,7 @@ pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
         if cell.detail.is_empty() { cell.text.clone() } else { format!("{} ({})", cell.text, cell.detail) }
     };
     let headings = table.label_headings.iter().chain(table.columns.iter().map(|column| &column.heading)).cloned();
-    let head = format!(
+    let header = format!(
         "{}\n|{}{}\n",
         line(headings.collect()),
         "---|".repeat(table.label_headings.len()),
@@ -55,13 +55,13 @@ pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
     );
     let rows =
         table.rows.iter().map(|row| line(row.labels.iter().cloned().chain(row.cells.iter().map(cell)).collect()));
-    (head, rows.collect())
+    (header, rows.collect())
 }
 
-/// The table, followed by the paragraphs of its caption if that is wanted.
+/// Formats the table as Markdown, optionally followed by its caption.
 pub(crate) fn markdown(table: &Table, has_caption: bool) -> String {
-    let (head, rows) = markdown_lines(table);
-    let mut text = format!("{head}{}\n", rows.join("\n"));
+    let (header, rows) = markdown_lines(table);
+    let mut text = format!("{header}{}\n", rows.join("\n"));
     if has_caption {
         for paragraph in caption(table) {
             text += &format!("\n{}\n", super::ci::markdown::line(&paragraph));

@@ -1,4 +1,4 @@
-//! The choice of bands and the wording that the tables and the figure of the latency breakdown share.
+//! Band selection and labels shared by the tables and the figure of the latency breakdown.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +8,16 @@ use crate::measure::humanize::{percent, pluralize};
 use crate::measure::metrics::OpClass;
 use crate::results::summary::tail::{LatencyBand, LatencyBreakdown, LatencyComponent, TailSummary};
 
-/// Returns the breakdowns of the chosen settings in a window, in one non-empty list for each type of operation.
+/// Returns the breakdowns of the selected settings in a window, as one non-empty list per operation type.
 pub(super) fn by_operation<'a>(
     tail: &'a TailSummary,
     window: &str,
-    is_chosen: impl Fn(usize) -> bool,
+    is_selected: impl Fn(usize) -> bool,
 ) -> Vec<Vec<&'a LatencyBreakdown>> {
     let mut lists = Vec::new();
     for class in OpClass::ALL {
         let mut list: Vec<_> = tail.breakdowns.iter().filter(|breakdown| breakdown.window == window).collect();
-        list.retain(|breakdown| breakdown.operation == class.as_str() && is_chosen(breakdown.setting));
+        list.retain(|breakdown| breakdown.operation == class.as_str() && is_selected(breakdown.setting));
         if !list.is_empty() {
             lists.push(list);
         }
@@ -30,8 +30,8 @@ pub(super) fn by_operation<'a>(
 pub(super) fn common_band(breakdowns: &[&LatencyBreakdown]) -> usize {
     let working = breakdowns.iter().filter(|breakdown| breakdown.succeeded > breakdown.failed);
     let shared = working.map(|breakdown| breakdown.bands.len()).min();
-    let most = breakdowns.iter().map(|breakdown| breakdown.bands.len()).max();
-    shared.or(most).unwrap_or(0).saturating_sub(1)
+    let max = breakdowns.iter().map(|breakdown| breakdown.bands.len()).max();
+    shared.or(max).unwrap_or(0).saturating_sub(1)
 }
 
 /// Returns the components of the bands, ordered by the sum of their fractions of each band's latency.
@@ -47,12 +47,12 @@ pub(super) fn ranked_components<'a>(bands: impl IntoIterator<Item = &'a LatencyB
     components
 }
 
-/// `all` or `slowest 0.1%`.
+/// Returns a name such as `all` or `slowest 0.1%`.
 pub(super) fn band_name(band: &LatencyBand) -> String {
     if band.slowest < 1.0 { format!("slowest {}", percent(band.slowest)) } else { "all".into() }
 }
 
-/// The words for a window with a leading space, or nothing for the whole run.
+/// Describes a window with a leading space, or returns an empty string for the whole run.
 pub(super) fn window_suffix(window: &str) -> String {
     if window == "all" { String::new() } else { format!(" {}", window_words(window)) }
 }
@@ -64,7 +64,7 @@ pub(super) fn failing_percentile(breakdown: &LatencyBreakdown) -> Option<&'stati
     Some(name)
 }
 
-/// Sentences that say which breakdowns are missing in a window, and why.
+/// Returns notes that explain which breakdowns are missing in a window, and why.
 pub(super) fn gap_notes(tail: &TailSummary, window: &str) -> Vec<String> {
     let mut notes = Vec::new();
     for (settings, reason) in [

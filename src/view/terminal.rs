@@ -49,13 +49,13 @@ const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
 pub(super) const RESET: &str = "\u{1b}[0m";
 
-/// Stands for a space at which a line is not broken.
+/// A placeholder for a space at which a line must not be wrapped.
 const NO_BREAK_SPACE: &str = "\u{1}";
 
 /// The remark for a scenario without expectations.
 const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";
 
-/// How much is shown.
+/// The amount of detail in the output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verbosity {
     /// Only as much as fits on one screen.
@@ -65,37 +65,37 @@ pub enum Verbosity {
 }
 
 impl Verbosity {
-    /// The number of list items to show: `on_a_screen` for the short output, and all of them for the details.
-    fn item_limit(self, on_a_screen: usize) -> usize {
-        if self == Verbosity::Answer { on_a_screen } else { usize::MAX }
+    /// Returns the number of list items to show: `summary_limit` for the summary, and no limit for the details.
+    fn item_limit(self, summary_limit: usize) -> usize {
+        if self == Verbosity::Answer { summary_limit } else { usize::MAX }
     }
 }
 
 /// The heading of the output, and the width of the terminal.
 #[derive(Clone, Copy, Debug)]
 pub struct Title<'a> {
-    /// Name of the scenario.
+    /// The name of the scenario.
     pub name: &'a str,
     /// A one-line description of the scenario.
     pub about: &'a str,
     pub notices: &'a [String],
-    /// Columns of the terminal.
+    /// The terminal width in columns.
     pub width: usize,
 }
 
-/// The display width of a text, not counting ANSI styles.
+/// Returns the display width of `text`, ignoring ANSI styles.
 fn columns(text: &str) -> usize {
     let mut pieces = text.split('\u{1b}');
     let first = pieces.next().map_or(0, |piece| piece.width());
     first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.width()).sum::<usize>()
 }
 
-/// The blanks that a text lacks to be `width` columns wide. `format!` counts characters, of which some take two columns.
+/// Returns the spaces that pad `text` to `width` columns. `format!` pads by characters, but some take two columns.
 fn padding(text: &str, width: usize) -> String {
     " ".repeat(width.saturating_sub(columns(text)))
 }
 
-/// Wraps a text into lines of at most `width` columns.
+/// Wraps `text` into lines of at most `width` columns.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
     let is_unit = |word: &&str| ["ms", "s", "min", "h", "%"].contains(&word.trim_end_matches([',', ';', ':', ')']));
@@ -116,12 +116,12 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// Writes a wrapped paragraph. The first line starts with `begins`, and the others are indented by `indent`.
-pub(super) fn paragraph(out: &mut String, begins: &str, indent: usize, text: &str, width: usize, style: &str) {
-    for (number, line) in wrapped(text, width.saturating_sub(indent)).iter().enumerate() {
-        let left = if number == 0 { begins.to_string() } else { " ".repeat(indent) };
+/// Writes a wrapped paragraph. The first line starts with `prefix`, and the others are indented by `indent`.
+pub(super) fn paragraph(out: &mut String, prefix: &str, indent: usize, text: &str, width: usize, style: &str) {
+    for (index, line) in wrapped(text, width.saturating_sub(indent)).iter().enumerate() {
+        let margin = if index == 0 { prefix.to_string() } else { " ".repeat(indent) };
         let (on, off) = if style.is_empty() { ("", "") } else { (style, RESET) };
-        let _ = writeln!(out, "{left}{on}{line}{off}");
+        let _ = writeln!(out, "{margin}{on}{line}{off}");
     }
 }
 
@@ -131,15 +131,15 @@ pub(super) fn table(header: &[String]) -> Table {
     table
 }
 
-/// Renders a table with its first `left` columns aligned left, and the others aligned right.
-pub(super) fn align(table: &mut Table, left: usize) -> String {
-    for column in table.column_iter_mut().skip(left) {
+/// Renders a table with its first `left_columns` columns left-aligned and the others right-aligned.
+pub(super) fn align(table: &mut Table, left_columns: usize) -> String {
+    for column in table.column_iter_mut().skip(left_columns) {
         column.set_cell_alignment(CellAlignment::Right);
     }
     table.lines().map(|line| format!(" {}\n", line.trim_end())).collect()
 }
 
-/// The table of the settings of a planned sweep. A long table is truncated.
+/// Formats the settings of a planned sweep as a table, truncated if it is long.
 pub fn plan(header: &[String], rows: &[Vec<String>]) -> String {
     const SHOWN: usize = 40;
     let mut shown = table(header);
@@ -156,23 +156,23 @@ pub(super) fn head(out: &mut String, title: &Title<'_>) {
     }
 }
 
-/// Writes notices one below the other, with `before` in front of the first.
-pub(super) fn notices<'a>(out: &mut String, before: &str, all: impl Iterator<Item = &'a String>, width: usize) {
-    for (number, notice) in all.enumerate() {
-        if number == 0 {
-            out.push_str(before);
+/// Writes one paragraph per notice, with `prefix` before the first.
+pub(super) fn notices<'a>(out: &mut String, prefix: &str, notices: impl Iterator<Item = &'a String>, width: usize) {
+    for (index, notice) in notices.enumerate() {
+        if index == 0 {
+            out.push_str(prefix);
         }
         paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, notice, width, DIM);
     }
 }
 
-/// What a sentence calls a step: `step p`, or for one without a name its action, or else its place in the script.
+/// Returns the label of a step: `step p` if it is named, otherwise its action, or failing that its script index.
 fn step_label(name: &str, script: &[ScriptLine]) -> String {
     let Some(number) = name.strip_prefix("step-") else { return format!("step {name}") };
     script.iter().find(|line| line.step == name).map_or_else(|| format!("script.{number}"), |line| line.action.clone())
 }
 
-/// A screen without the blank lines that its omitted parts have left behind.
+/// Removes the leading, trailing and repeated blank lines that omitted sections leave behind.
 fn without_gaps(text: &str) -> String {
     let mut lines: Vec<_> = text.trim_matches('\n').lines().collect();
     lines.dedup_by(|next, last| next.is_empty() && last.is_empty());
@@ -183,6 +183,7 @@ fn unstyled(text: &str) -> String {
     [BOLD, DIM, RED, GREEN, YELLOW, RESET].iter().fold(text.into(), |text, style| text.replace(style, ""))
 }
 
+/// Returns the colour and the symbol of a verdict.
 fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     match verdict {
         Verdict::Held => (GREEN, "✓"),
@@ -191,11 +192,11 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
-/// Writes a warning for what has no verdict.
+/// Writes warnings about the requested checks that have no verdict.
 pub(crate) fn omissions(out: &mut String, omissions: &[Omission], width: usize) {
-    let mark = format!("  {YELLOW}!{RESET} ");
+    let prefix = format!("  {YELLOW}!{RESET} ");
     for text in &super::omissions::sentences(omissions) {
-        paragraph(out, &mark, 4, &escape_control_chars(text), width, "");
+        paragraph(out, &prefix, 4, &escape_control_chars(text), width, "");
     }
 }
 #[cfg(test)]

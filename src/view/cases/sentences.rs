@@ -1,11 +1,11 @@
-//! The sentences below the table of cases: the repairs still needed, the legend, and the assumptions.
+//! The notes below the table of cases: lost writes, repairs still needed, the legend and the assumptions.
 
 use super::{NamedRow, rough_percent, time, two_digits};
 use crate::measure::humanize::{precise_percent, truncated_list, with_commas};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
 use crate::scenario::text::escape_control_chars;
 
-/// The most rows that a sentence names.
+/// The maximum number of rows listed in one sentence.
 const NAMED_MAX: usize = 6;
 
 /// Formats a count at the cluster's real size, which is only an estimate if the run was a sample.
@@ -13,23 +13,23 @@ pub(super) fn amount(number: u64, row: &CaseRow) -> String {
     if row.sample > 1 { format!("≈{}", two_digits(number as f64)) } else { with_commas(number) }
 }
 
-fn list_sentence(beginning: &str, items: &[String]) -> Option<String> {
+fn list_sentence(prefix: &str, items: &[String]) -> Option<String> {
     if items.is_empty() {
         return None;
     }
-    Some(format!("{beginning}: {}", truncated_list(items.iter().map(String::as_str), NAMED_MAX)))
+    Some(format!("{prefix}: {}", truncated_list(items.iter().map(String::as_str), NAMED_MAX)))
 }
 
 pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
-    let mut all = Vec::new();
+    let mut items = Vec::new();
     for table in tables {
         for row in table.rows.iter().filter(|row| row.lost_writes > 0) {
             let candidate = if tables.len() > 1 { &table.candidate[..] } else { "" };
             let name = format!("{candidate} {} {}", row.name, if row.tried > 1 { &row.target[..] } else { "" });
-            all.push(format!("{} in {}", amount(row.lost_writes, row), escape_control_chars(name.trim())));
+            items.push(format!("{} in {}", amount(row.lost_writes, row), escape_control_chars(name.trim())));
         }
     }
-    list_sentence(&format!("Acknowledged writes lost{causes}"), &all)
+    list_sentence(&format!("Acknowledged writes lost{causes}"), &items)
 }
 
 pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
@@ -44,10 +44,10 @@ pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
     rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
 }
 
-/// The name of a row, with its target if other rows have the same name.
+/// Returns the name of a row, followed by its target if other rows have the same name.
 fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
-    let namesakes = rows.iter().filter(|other| other.name == named.name).count();
-    if namesakes > 1 {
+    let same_name_count = rows.iter().filter(|other| other.name == named.name).count();
+    if same_name_count > 1 {
         format!("{} {}", named.name, escape_control_chars(&named.row.target))
     } else {
         named.name.clone()
@@ -57,8 +57,8 @@ fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
 fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
     let deadline = match row.repair_within_s.zip(row.tombstones_last_s.map(time)) {
         None => String::new(),
-        Some((0.0, keep)) => format!("; tombstones last {keep}, so deleted data can return"),
-        Some((left, keep)) => format!(" within {} (tombstones last {keep})", time(left)),
+        Some((0.0, grace_period)) => format!("; tombstones last {grace_period}, so deleted data can return"),
+        Some((remaining, grace_period)) => format!(" within {} (tombstones last {grace_period})", time(remaining)),
     };
     let writes = two_digits(row.unhinted_writes as f64);
     if row.unhinted_writes > 0 {
@@ -73,68 +73,69 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
     const WHAT: &str = "missed only writes from another region";
     const NEARLY_ALL: f64 = 0.9;
     let stale = rows.iter().filter(|named| named.row.stale_total > 0);
-    let shares: Vec<(&str, f64)> = stale.map(|named| (&named.name[..], named.row.remote_fraction())).collect();
-    match shares.iter().map(|(_, share)| *share).reduce(f64::min)? {
+    let fractions: Vec<(&str, f64)> = stale.map(|named| (&named.name[..], named.row.remote_fraction())).collect();
+    match fractions.iter().map(|(_, fraction)| *fraction).reduce(f64::min)? {
         1.0 => Some(format!("All stale reads {WHAT}")),
-        only if shares.len() == 1 && only > 0.0 => {
-            Some(format!("In {}, {} of the stale reads {WHAT}", shares[0].0, precise_percent(only)))
+        only if fractions.len() == 1 && only > 0.0 => {
+            Some(format!("In {}, {} of the stale reads {WHAT}", fractions[0].0, precise_percent(only)))
         }
-        least @ NEARLY_ALL.. => {
-            Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * least).floor()))
+        min @ NEARLY_ALL.. => {
+            Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * min).floor()))
         }
         _ => {
-            let named = |is_named: fn(f64) -> bool| -> Vec<String> {
-                let some = shares.iter().filter(|(_, share)| is_named(*share));
-                some.map(|(name, share)| format!("{} in {name}", rough_percent(*share))).collect()
+            let list_rows = |predicate: fn(f64) -> bool| -> Vec<String> {
+                let matching = fractions.iter().filter(|(_, fraction)| predicate(*fraction));
+                matching.map(|(name, fraction)| format!("{} in {name}", rough_percent(*fraction))).collect()
             };
-            let exceptions = named(|share| share < NEARLY_ALL);
-            if 2 * exceptions.len() < shares.len() {
+            let exceptions = list_rows(|fraction| fraction < NEARLY_ALL);
+            if 2 * exceptions.len() < fractions.len() {
                 list_sentence(&format!("Nearly all stale reads {WHAT}, except"), &exceptions)
             } else {
-                list_sentence(&format!("Stale reads that {WHAT}"), &named(|share| share > 0.0))
+                list_sentence(&format!("Stale reads that {WHAT}"), &list_rows(|fraction| fraction > 0.0))
             }
         }
     }
 }
 
-/// `noun` is what a row is, such as `drill`.
+/// Formats the legend. `noun` is the term for a row, such as `drill`.
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     const OF_A_SAMPLE: &str = "counts are rough, latencies unknown and brief failures missed";
     let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
     let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
     let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
-    let are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
+    let sampled_are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
     let sampled = match sampled {
         0 => String::new(),
-        1 if are_last => {
+        1 if sampled_are_last => {
             format!(" The last {noun} simulates a sample: {OF_A_SAMPLE}.")
         }
         _ => {
-            let which = if are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {which} simulate a sample: {OF_A_SAMPLE}.")
+            let subject =
+                if sampled_are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
+            format!(" {subject} simulate a sample: {OF_A_SAMPLE}.")
         }
     };
     format!("Shares and times: the worst region {seeds}. P99: answered operations, in the worst phase.{sampled}")
 }
 
-pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
-    let keys = truncated_list(assumed.keys.iter().map(String::as_str), 2);
+pub(super) fn assumptions(assumptions: &CaseAssumptions) -> String {
+    let keys = truncated_list(assumptions.keys.iter().map(String::as_str), 2);
     let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
-    parts.push(match assumed.utilization {
+    parts.push(match assumptions.utilization {
         Some(0.0) => "requests take no disk or CPU time".into(),
-        Some(share) => format!("busiest node {} in use (decides P99)", rough_percent(share)),
+        Some(utilization) => format!("busiest node {} in use (decides P99)", rough_percent(utilization)),
         None => "the file's service times (decide P99)".into(),
     });
-    if assumed.failures_known_at_once {
+    if assumptions.failures_known_at_once {
         parts.push("clients know at once which nodes they cannot reach (`failures_known`, decides failures)".into());
     }
-    if assumed.loses_unflushed_writes {
+    if assumptions.loses_unflushed_writes {
         parts.push("a crash loses unflushed writes (decides differing keys)".into());
     }
-    if assumed.closed_clients {
+    if assumptions.closed_clients {
         parts.push("closed clients send nothing while they wait, which hides stalls".into());
     }
-    if assumed.free_streams {
+    if assumptions.free_streams {
         parts.push("streams cost no disk time".into());
     }
     format!("Assumed: {}; warm caches, no compaction, no full disk.", parts.join("; "))

@@ -1,4 +1,4 @@
-//! The sentences above the table of cases, which name the worst case and its harms.
+//! The headline above the table of cases, which describes the worst case and its harms.
 
 use super::{EVENTS_FEW, rough_percent, sentences, time, two_digits};
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
@@ -14,7 +14,7 @@ const BASELINE: &str = "none";
 /// The smallest factor by which P99 must rise to be reported. A smaller rise may be noise.
 const RISE_MIN: f64 = 1.25;
 
-/// The worst case, and any permanent damage that the table has no column for; `None` without cases.
+/// Describes the worst case and any permanent damage that has no column. Returns `None` if there are no cases.
 pub(crate) fn headline(sweep: &SummaryOfSweep) -> Option<String> {
     let kinds = CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent && sweep.has_cases());
     let damage = kinds.filter_map(|kind| {
@@ -22,35 +22,35 @@ pub(crate) fn headline(sweep: &SummaryOfSweep) -> Option<String> {
         let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
         Some(format!("With {}, {}.", worst.name, per_run_sentence(worst, kind, total)))
     });
-    worst(sweep).into_iter().chain(worst_group(sweep)).chain(damage).reduce(|all, next| format!("{all} {next}"))
+    worst(sweep).into_iter().chain(worst_group(sweep)).chain(damage).reduce(|text, next| format!("{text} {next}"))
 }
 
-/// The table has regions, which would hide a group of clients for which nothing works.
+/// Describes the client group with the highest failure rate. The table aggregates by region, which would hide a group
+/// whose operations all fail.
 fn worst_group(sweep: &SummaryOfSweep) -> Option<String> {
     let columns =
         sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key() && sweep.has_cases());
-    let shares =
-        columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
-    let (most, place) = shares.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    let rates = columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
+    let (max_rate, scope) = rates.max_by(|a, b| a.0.total_cmp(&b.0))?;
     Some(format!(
         "{}, up to {} of operations fail.",
-        capitalize(&place_words(place, "`").join(", ")),
-        precise_percent(most)
+        capitalize(&place_words(scope, "`").join(", ")),
+        precise_percent(max_rate)
     ))
 }
 
 /// Describes the worst case, ranked by lost writes, then failures, stale reads and P99.
 fn worst(sweep: &SummaryOfSweep) -> Option<String> {
-    let all: Vec<_> = sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row))).collect();
-    let has_faults = all.iter().any(|(_, row)| row.name != BASELINE);
+    let rows: Vec<_> = sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row))).collect();
+    let has_faults = rows.iter().any(|(_, row)| row.name != BASELINE);
     // `max` returns the last of equal items, so the order is reversed to get the first.
-    let faults = all.iter().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();
+    let faults = rows.iter().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();
     let (table, worst) =
         faults.clone().max_by(|(_, a), (_, b)| a.lost_writes.cmp(&b.lost_writes).then(a.compare_harm(b)))?;
     let mut sentences = Vec::new();
 
     // Deleted data that returns is permanent damage, so the risk is reported even if no run showed it.
-    if let Some((table, row)) = all.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
+    if let Some((table, row)) = rows.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
     {
         sentences.push(format!("Deleted data can return after {}.", case_name(sweep, table, row)));
     }
@@ -71,8 +71,8 @@ fn worst(sweep: &SummaryOfSweep) -> Option<String> {
 
     // A single failure outranks any number of stale reads, so the case with most stale reads is reported as well.
     let shown = faults.filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest(row)?)));
-    let with_many = shown.filter(|(.., reads)| reads.stale >= EVENTS_FEW);
-    if let Some((table, row, reads)) = with_many.max_by(|(.., a), (.., b)| a.fraction().total_cmp(&b.fraction()))
+    let significant = shown.filter(|(.., reads)| reads.stale >= EVENTS_FEW);
+    if let Some((table, row, reads)) = significant.max_by(|(.., a), (.., b)| a.fraction().total_cmp(&b.fraction()))
         && stalest(worst).is_none_or(|in_worst| in_worst.fraction() < reads.fraction())
     {
         sentences.push(format!("In {}, {}.", case_name(sweep, table, row), stale(reads, row)));
@@ -115,18 +115,18 @@ fn failures(row: &CaseRow) -> String {
         (failed @ 2..EVENTS_FEW, 1) => format!("{failed} operations fail"),
         (failed @ 1..EVENTS_FEW, _) => format!("A sample has {}", pluralize(failed, "failure")),
         _ => {
-            let share = rough_percent(row.failed_fraction);
-            format!("Up to {share} of {}operations fail for {}", whose(row), time(row.outage_s))
+            let rate = rough_percent(row.failed_fraction);
+            format!("Up to {rate} of {}operations fail for {}", whose(row), time(row.outage_s))
         }
     }
 }
 
-/// A share is that of the worst region.
+/// Returns the qualifier for a rate. With several regions, rates are those of the worst region.
 fn whose(row: &CaseRow) -> &'static str {
     if row.regions > 1 { "a region's " } else { "" }
 }
 
-/// The reads of the phase with the greatest share of stale ones.
+/// Returns the reads of the phase with the highest stale read rate, or `None` if no read was stale.
 fn stalest(row: &CaseRow) -> Option<StaleReads> {
     let phases = [row.stale_during, row.stale_in_recovery].into_iter().flatten();
     phases.filter(|reads| reads.stale > 0).max_by(|a, b| a.fraction().total_cmp(&b.fraction()))
@@ -142,9 +142,10 @@ fn stale(reads: StaleReads, row: &CaseRow) -> String {
 /// Describes the P99 latency that rises most relative to the baseline drill.
 fn slowdown(table: &CaseTable, row: &CaseRow) -> Option<String> {
     let baseline = table.rows.iter().find(|row| row.name == BASELINE)?;
-    let both = [("write", baseline.write_p99_ms, row.write_p99_ms), ("read", baseline.read_p99_ms, row.read_p99_ms)];
-    let known = both.into_iter().filter_map(|(kind, from, to)| Some((kind, from?, to?)));
-    let (kind, from, to) = known.max_by(|a, b| (a.2 / a.1).total_cmp(&(b.2 / b.1)))?;
+    let latencies =
+        [("write", baseline.write_p99_ms, row.write_p99_ms), ("read", baseline.read_p99_ms, row.read_p99_ms)];
+    let measured = latencies.into_iter().filter_map(|(kind, from, to)| Some((kind, from?, to?)));
+    let (kind, from, to) = measured.max_by(|a, b| (a.2 / a.1).total_cmp(&(b.2 / b.1)))?;
     if to > RISE_MIN * from {
         Some(format!("{kind} P99 rises from {} to {} ms", two_digits(from), two_digits(to)))
     } else {

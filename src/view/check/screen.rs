@@ -1,4 +1,4 @@
-//! The short screen of a check: the verdict, then what went wrong for clients, then what was not tried.
+//! The default, one-screen output of `check`: the verdict, harms seen by clients, and what was not tried.
 
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::view::omissions;
@@ -14,57 +14,58 @@ use crate::measure::humanize::{pluralize, precise_percent, truncated_list, with_
 use crate::scenario::swarm::FaultKind;
 use crate::view::check_wording::{coverage, inconclusive, last_line, ruling_line, short};
 
-/// The height of the screen, less the usual notes and the line of speed that the command line adds.
+/// The terminal height, minus the usual notes and the throughput line that the CLI adds.
 const LINES: usize = 17;
 
-/// The most violations that the screen shows.
+/// The maximum number of violations in the summary.
 const VIOLATIONS_SHOWN: usize = 3;
 
 impl Report<'_> {
-    /// The summary of the check, which fits on one screen.
+    /// Formats a summary of the check that fits on one screen.
     pub fn text(&self) -> String {
         let shown = self.seeds.violations().into_iter().take(VIOLATIONS_SHOWN);
-        // Where several harms make up a violation, each has a line, so that the numbers of runs add up.
-        let harm = |(what, runs): (&str, Vec<_>)| {
-            self.harm_of_violation(what).filter(|harm| harm.runs_with >= runs.len() as u64)
+        // If several harms contribute to one violation, each gets its own line, so that the run counts add up.
+        let harm = |(name, runs): (&str, Vec<_>)| {
+            self.harm_of_violation(name).filter(|harm| harm.runs_with >= runs.len() as u64)
         };
         let asserted: Vec<_> = shown.filter_map(harm).collect();
         let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
         let mut others: Vec<_> = others
             .map(|harm| {
-                let healthy = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
-                let first = format!("  {}{healthy}", amount(harm));
+                let fault_free_note =
+                    if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };
+                let first = format!("  {}{fault_free_note}", amount(harm));
                 [first].into_iter().chain(cause_lines(harm)).collect::<Vec<_>>()
             })
             .collect();
         let verdicts = self.short_verdicts();
         let limits = self.coverage_limits();
-        let screen = |others: &[Vec<String>]| {
+        let render = |others: &[Vec<String>]| {
             let heading = "Seen, but no expectation forbids it (--details has the lines to add to \"expect\"):";
             let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
             let seen = others.first().map(|_| heading.to_string()).into_iter().chain(others.concat());
-            let all = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
-            paragraphs(all)
+            let sections = [verdicts.iter().cloned().chain(seen).collect(), limits.clone()];
+            paragraphs(sections)
         };
         // To fit the screen, the causes of the mildest harms, which come last, are dropped first.
-        for at in (0..others.len()).rev() {
-            if screen(&others).lines().count() > LINES {
-                others[at].truncate(1);
+        for index in (0..others.len()).rev() {
+            if render(&others).lines().count() > LINES {
+                others[index].truncate(1);
             }
         }
-        screen(&others)
+        render(&others)
     }
 
-    /// The verdict in one sentence.
+    /// Formats the verdict as one sentence.
     pub(in crate::view) fn answer(&self) -> String {
-        let left_out = self.outcome.omissions();
-        let answer = self.answer_of_the_runs();
-        let is_judged = |ruling: &Ruling| ruling.decision != Decision::Inconclusive;
-        let are_judged = self.seeds.unjudged.is_empty() && self.outcome.rulings.iter().all(is_judged);
-        match (self.outcome.verdict, omissions::inconclusive(left_out)) {
-            (Status::Inconclusive, Some(why)) if are_judged => format!("Inconclusive: {why}."),
-            (Status::Passed, _) => format!("{}{}.", answer.trim_end_matches('.'), omissions::reservation(left_out)),
-            _ => answer,
+        let omitted = self.outcome.omissions();
+        let verdict = self.answer_of_the_runs();
+        let is_conclusive = |ruling: &Ruling| ruling.decision != Decision::Inconclusive;
+        let all_conclusive = self.seeds.unjudged.is_empty() && self.outcome.rulings.iter().all(is_conclusive);
+        match (self.outcome.verdict, omissions::inconclusive(omitted)) {
+            (Status::Inconclusive, Some(reason)) if all_conclusive => format!("Inconclusive: {reason}."),
+            (Status::Passed, _) => format!("{}{}.", verdict.trim_end_matches('.'), omissions::reservation(omitted)),
+            _ => verdict,
         }
     }
 
@@ -82,19 +83,20 @@ impl Report<'_> {
                 0 => format!("Passed: the guarantees of this configuration were kept in {runs}."),
                 1 => format!("Passed: the expectation was met in {runs}."),
                 2 => format!("Passed: both expectations were met in {runs}."),
-                all => format!("Passed: all {all} expectations were met in {runs}."),
+                count => format!("Passed: all {count} expectations were met in {runs}."),
             },
             Status::Inconclusive => {
                 let unjudged = self.seeds.unjudged.values().map(|(runs, _)| *runs).max();
-                let some =
-                    unjudged.filter(|some| *some < self.seeds.runs).map(|some| format!("{} of ", with_commas(some)));
-                format!("Inconclusive: an expectation could not be judged in {}{runs}.", some.unwrap_or_default())
+                let prefix = unjudged
+                    .filter(|count| *count < self.seeds.runs)
+                    .map(|count| format!("{} of ", with_commas(count)));
+                format!("Inconclusive: an expectation could not be judged in {}{runs}.", prefix.unwrap_or_default())
             }
             Status::Failed => "Failed: the program failed in a run.".into(),
             Status::Violated => match self.seeds.violations().first() {
-                Some((what, failures)) => match self.harm_of_violation(what) {
+                Some((name, failures)) => match self.harm_of_violation(name) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => format!("Failed: {}.", amount(harm)),
-                    _ => format!("Failed: {what} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
+                    _ => format!("Failed: {name} was violated in {} of {runs}.", with_commas(failures.len() as u64)),
                 },
                 None if self.outcome.coverage_broken().is_empty() => {
                     format!("Failed: an expectation about all {runs} together was violated.")
@@ -104,7 +106,7 @@ impl Report<'_> {
         }
     }
 
-    /// Whether the exit status is 0 although a named property was not tested.
+    /// Returns whether the exit status is 0 although a named property was not tested.
     pub(in crate::view) fn is_untested(&self) -> bool {
         self.outcome.verdict == Status::Passed && !self.outcome.rulings.iter().all(has_passed)
     }
@@ -117,12 +119,12 @@ impl Report<'_> {
         )
     }
 
-    /// What the verdict does not cover.
+    /// Returns sentences about what the verdict does not cover.
     pub(in crate::view) fn caveats(&self) -> Vec<String> {
         omissions::sentences(self.outcome.omissions()).into_iter().chain(self.caveat_of_losses()).collect()
     }
 
-    /// Qualifies a pass about lost writes.
+    /// Returns a caveat on a passing expectation about lost writes.
     fn caveat_of_losses(&self) -> Option<String> {
         let total =
             |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
@@ -133,7 +135,7 @@ impl Report<'_> {
         if uncounted.is_some() && self.outcome.verdict == Status::Passed { uncounted } else { self.no_disk_was_lost() }
     }
 
-    /// While all disks survive, even a single copy loses no write.
+    /// Warns that durability is untested if no disk was lost: in that case even a single replica loses no writes.
     fn no_disk_was_lost(&self) -> Option<String> {
         let untried = self.untried.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
@@ -143,23 +145,23 @@ impl Report<'_> {
         Some(format!("No disk was lost, so durability is not tested ({}).", super::remedy(&untried.remedy)))
     }
 
-    /// Each kind of harm in its worst setting.
+    /// Returns each kind of harm in the setting where it is worst.
     fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
         let by_kind = self.harms.chunk_by(|harm, other| harm.kind == other.kind);
-        by_kind.filter_map(|of_kind| of_kind.iter().rev().max_by_key(|harm| harm.severity()))
+        by_kind.filter_map(|harms| harms.iter().rev().max_by_key(|harm| harm.severity()))
     }
 
-    /// The harm that a violated property or expectation is about.
-    fn harm_of_violation(&self, what: &str) -> Option<&CheckHarm> {
-        let mut named = self
+    /// Returns the harm that corresponds to the violated property or expectation called `name`.
+    fn harm_of_violation(&self, name: &str) -> Option<&CheckHarm> {
+        let mut matching = self
             .expectations
             .iter()
-            .filter(|expectation| (0..expectation.settings.len()).any(|at| expectation.text(at) == what));
-        let of_metric = named.find_map(|expectation| match &expectation.subject {
+            .filter(|expectation| (0..expectation.settings.len()).any(|index| expectation.text(index) == name));
+        let metric_kind = matching.find_map(|expectation| match &expectation.subject {
             Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric),
             Subject::Property { .. } => None,
         });
-        let kind = of_metric.or_else(|| CheckHarmKind::of_property(Property::from_name(what)?))?;
+        let kind = metric_kind.or_else(|| CheckHarmKind::of_property(Property::from_name(name)?))?;
         self.worst_harms()
             .filter(|harm| is_subsumed_by(harm.kind, kind))
             .max_by_key(|harm| (harm.runs_with, harm.total))
@@ -169,17 +171,17 @@ impl Report<'_> {
         let mut lines = wrapped("", &self.signed_answer());
         let violations = self.seeds.violations();
         lines.extend(self.caveats().iter().flat_map(|text| wrapped("  ! ", text)));
-        for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
+        for (index, (name, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
             let failure = runs[0].0;
-            let harm = self.harm_of_violation(what);
-            if number > 0 {
+            let harm = self.harm_of_violation(name);
+            if index > 0 {
                 let runs = with_commas(runs.len() as u64);
-                let among = pluralize(self.seeds.runs, "run");
+                let total_runs = pluralize(self.seeds.runs, "run");
                 let seed = failure.seed;
-                lines.push(format!("✗ {what}: violated in {runs} of {among}, first with seed {seed}"));
+                lines.push(format!("✗ {name}: violated in {runs} of {total_runs}, first with seed {seed}"));
             }
             // The failing seeds of the built-in profile were already printed during the check.
-            match number {
+            match index {
                 _ if self.is_built_in => {}
                 0 => lines.extend(self.first_violation(runs[0])),
                 _ => {
@@ -200,14 +202,14 @@ impl Report<'_> {
             lines.push("  and more, with --details".into());
         }
         lines.extend(inconclusive(self.seeds).iter().flat_map(|text| wrapped("? ", text)));
-        let is_open = |what: &str| {
-            violations.iter().any(|(violated, _)| *violated == what) || self.seeds.unjudged.contains_key(what)
+        let is_unresolved = |name: &str| {
+            violations.iter().any(|(violated, _)| *violated == name) || self.seeds.unjudged.contains_key(name)
         };
-        let passed = self.passed(&is_open);
+        let passed = self.passed(&is_unresolved);
         if self.outcome.verdict != Status::Passed && !passed.is_empty() {
             lines.extend(wrapped("✓ passed: ", &truncated_list(passed.iter().map(String::as_str), VIOLATIONS_SHOWN)));
         }
-        lines.extend(self.self_check_lines(&is_open).0);
+        lines.extend(self.self_check_lines(&is_unresolved).0);
         lines
     }
 
@@ -240,8 +242,8 @@ impl Report<'_> {
         let mut lines = self.absent_harms();
         if let Some(survey) = &self.seeds.survey {
             if survey.faults.runs.is_empty() {
-                let in_vain = survey.faults.all_had_no_effect();
-                lines.push(if in_vain { "No fault had any effect." } else { "No run had a fault." }.into());
+                let had_no_effect = survey.faults.all_had_no_effect();
+                lines.push(if had_no_effect { "No fault had any effect." } else { "No run had a fault." }.into());
             }
             lines.extend(wrapped_list("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
         }
@@ -270,10 +272,10 @@ fn is_about_lost_writes(expectation: &Expectation) -> bool {
 fn amount(harm: &CheckHarm) -> String {
     let setting = if harm.setting.is_empty() { String::new() } else { format!(" with {}", harm.setting) };
     let size = match harm.operations {
-        // Missed own writes get no share: it would count only reads after an own write, and seem to contradict the
-        // share of stale reads.
-        Some(all) if harm.kind != CheckHarmKind::OwnWritesMissed => {
-            format!("{} of {}s", precise_percent(harm.total as f64 / all as f64), super::unit(harm.kind))
+        // Missed own writes are shown as a count. Their rate covers only reads after an own write, so it would seem
+        // to contradict the stale read rate.
+        Some(operations) if harm.kind != CheckHarmKind::OwnWritesMissed => {
+            format!("{} of {}s", precise_percent(harm.total as f64 / operations as f64), super::unit(harm.kind))
         }
         _ => format!("{} in all", with_commas(harm.total)),
     };

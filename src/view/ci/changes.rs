@@ -1,4 +1,4 @@
-//! The reports of a comparison.
+//! The CI reports of `compare`.
 
 use super::markdown::sign;
 use super::{Markdown, Suite, TestCase};
@@ -12,14 +12,14 @@ const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 pub(crate) fn markdown(changes: &Changes) -> String {
     let mut page = Markdown::new(changes.status(), &answer(changes));
     page.paragraph(&heading(changes, 6));
-    let (notable, quiet) = changed_and_unchanged_rows(changes);
-    page.table(HEADER, notable.iter().map(|row| cells_with_sign(row)));
-    page.code(&replays(&notable).take(3).collect::<Vec<_>>().join("\n"));
+    let (changed, unchanged) = changed_and_unchanged_rows(changes);
+    page.table(HEADER, changed.iter().map(|row| cells_with_sign(row)));
+    page.code(&replays(&changed).take(3).collect::<Vec<_>>().join("\n"));
     changes.caveat().inspect(|text| page.paragraph(text));
     page.list(sentences(&changes.left_out).iter().chain(&changes.notes));
-    if !quiet.is_empty() {
-        let summary = format!("{} with no change seen", pluralize(quiet.len(), "row"));
-        page.collapsible(&summary, |page| page.table(HEADER, quiet.into_iter().map(cells)));
+    if !unchanged.is_empty() {
+        let summary = format!("{} with no change seen", pluralize(unchanged.len(), "row"));
+        page.collapsible(&summary, |page| page.table(HEADER, unchanged.into_iter().map(cells)));
     }
     page.finish()
 }
@@ -27,8 +27,8 @@ pub(crate) fn markdown(changes: &Changes) -> String {
 fn cells_with_sign(row: &Change) -> [String; 4] {
     let [name, old, new, verdict] = cells(row);
     // A row that has merely changed gets no check mark, which would seem to approve of a higher cost.
-    let is_judged = row.verdict != ChangeVerdict::Changed;
-    [name, old, new, if is_judged { format!("{} {verdict}", sign(row.verdict.status())) } else { verdict }]
+    let has_verdict = row.verdict != ChangeVerdict::Changed;
+    [name, old, new, if has_verdict { format!("{} {verdict}", sign(row.verdict.status())) } else { verdict }]
 }
 
 pub(crate) fn suite(changes: &Changes) -> Suite {
@@ -47,7 +47,7 @@ pub(crate) fn suite(changes: &Changes) -> Suite {
 
 fn test_case(row: &Change) -> TestCase {
     let [_, old, new, verdict] = cells(row);
-    let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
+    let lost = row.lost_guarantee.as_ref().map_or(String::new(), |guarantee| format!(": {guarantee}"));
     let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
     TestCase::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
 }

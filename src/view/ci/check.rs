@@ -1,5 +1,5 @@
-//! The reports of a check. A test case is a property, an expectation or a step, and the text of its failure has the seeds
-//! that violated it, each with its command.
+//! The CI reports of `check`. Each test case is a property, an expectation or a step. Its failure text lists the seeds
+//! that violated it, each with a replay command.
 
 use crate::campaign::nines::is_about_nines;
 use std::collections::BTreeMap;
@@ -14,21 +14,21 @@ use crate::measure::humanize::{capitalize, pluralize};
 use crate::protocol::coverage::CoveragePoint;
 use crate::view::check::{Report, harm_lines};
 
-/// The number of seeds that are listed of one test case.
+/// The maximum number of seeds listed for one test case.
 const SHOWN: usize = 20;
 
 /// The outcome of a test case over all seeds.
 #[derive(Default)]
 struct Findings {
-    /// A line about each run that violated the test case.
+    /// One entry for each run that violated the test case.
     broken: Vec<String>,
     /// The reason why the test case is inconclusive, if it is.
     open: Option<String>,
-    /// The ruling, if the test case passed with a reservation or without being tested.
+    /// The verdict, if the test case passed with a caveat or without being tested.
     qualified: Option<Ruling>,
 }
 
-/// The JUnit report of a check. `replay` returns the command that repeats a seed.
+/// Returns the JUnit report of a check. `replay` returns the command that reproduces a seed.
 pub fn junit(
     seeds: &Seeds,
     scenario: &str,
@@ -39,11 +39,11 @@ pub fn junit(
     Suite::new(scenario, cases(seeds, expectations, outcome, replay)).xml()
 }
 
-/// The JUnit report of a check, including the harms found in a user's scenario.
+/// Builds the JUnit suite of a check, including the harms found in a user's scenario.
 pub(crate) fn suite(report: &Report<'_>) -> Suite {
     let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
-    for (what, command) in report.test_commands() {
-        if let Some(case) = cases.iter_mut().find(|case| case.name == what) {
+    for (name, command) in report.test_commands() {
+        if let Some(case) = cases.iter_mut().find(|case| case.name == name) {
             case.text += &format!("{TEST_ADVICE}\n  {command}\n");
         }
     }
@@ -94,7 +94,7 @@ impl Findings {
         }
         match self.open {
             _ if !self.broken.is_empty() => TestCase::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
-            Some(because) => TestCase::new(name, Status::Inconclusive, &because),
+            Some(reason) => TestCase::new(name, Status::Inconclusive, &reason),
             None => match self.qualified {
                 Some(ruling) => TestCase::judged(name, Some(ruling.decision), &ruling.because),
                 None => TestCase::new(name, Status::Passed, ""),
@@ -113,20 +113,23 @@ fn cases(
     for (property, _) in seeds.rows.iter().filter(|(_, row)| row.asserted > 0) {
         cases.entry(property.name().into()).or_default();
     }
-    let of_metrics = expectations.iter().filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }));
-    for expectation in of_metrics.filter(|expectation| !is_over_seeds(expectation) && !is_about_nines(expectation)) {
-        (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
+    let metric_expectations =
+        expectations.iter().filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }));
+    for expectation in
+        metric_expectations.filter(|expectation| !is_over_seeds(expectation) && !is_about_nines(expectation))
+    {
+        (0..expectation.settings.len()).for_each(|index| _ = cases.entry(expectation.text(index)).or_default());
     }
-    for (what, (runs, because)) in &seeds.unjudged {
-        let seed = seeds.first_unjudged_seeds[what];
-        cases.entry(what.clone()).or_default().open =
-            Some(format!("inconclusive in {}: {because} (first in seed {seed})", pluralize(*runs, "run")));
+    for (name, (runs, reason)) in &seeds.unjudged {
+        let seed = seeds.first_unjudged_seeds[name];
+        cases.entry(name.clone()).or_default().open =
+            Some(format!("inconclusive in {}: {reason} (first in seed {seed})", pluralize(*runs, "run")));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
-        for broken in &failure.broken {
-            let line = format!("seed {}{setting}: {}\n  {}", failure.seed, broken.example, replay(failure.seed));
-            cases.entry(broken.what.clone()).or_default().broken.push(line);
+        for violation in &failure.broken {
+            let line = format!("seed {}{setting}: {}\n  {}", failure.seed, violation.example, replay(failure.seed));
+            cases.entry(violation.what.clone()).or_default().broken.push(line);
         }
     }
     for ruling in &outcome.rulings {
@@ -138,9 +141,11 @@ fn cases(
             Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", ruling.because)),
         }
     }
-    let never = |mark: &CoveragePoint| format!("coverage point {} was not reached: {}", mark.name(), mark.about());
+    let describe_missed =
+        |point: &CoveragePoint| format!("coverage point {} was not reached: {}", point.name(), point.about());
     if !outcome.coverage_broken().is_empty() {
-        cases.entry("marks".into()).or_default().broken = outcome.coverage_broken().iter().map(never).collect();
+        cases.entry("marks".into()).or_default().broken =
+            outcome.coverage_broken().iter().map(describe_missed).collect();
     }
     cases.into_iter().map(|(name, findings)| findings.case(&name)).collect()
 }

@@ -1,7 +1,8 @@
-//! The writer of JUnit XML.
+//! Writes JUnit XML.
 //!
-//! A report has a failure or an error exactly if the exit status is not 0. An inconclusive case is therefore an error: CI
-//! systems show a skipped one as green. Reporters need `time`, which is 0 so that equal runs give equal reports.
+//! A report contains a failure or an error if and only if the exit status is non-zero. An inconclusive case is
+//! therefore an error, because CI systems show skipped cases as green. Reporters require the `time` attribute, which is
+//! always 0 so that identical runs produce identical reports.
 
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use std::fmt::Write;
@@ -25,7 +26,7 @@ record! {
 record! {
     pub(super) struct TestCase {
         pub name: String,
-        /// Replaces `name` beside a verdict, where a name such as `PROPERTY holds` would contradict it.
+        /// Replaces `name` next to a verdict, which a name such as `PROPERTY holds` could contradict.
         pub subject: Option<String>,
         /// `None` for a harm, and for a property that was not tested.
         pub status: Option<Status>,
@@ -35,29 +36,29 @@ record! {
 }
 
 impl TestCase {
-    /// The name must stay the same from build to build, so that a CI system can say since when the case fails.
+    /// Creates a test case. `name` must be stable across builds, so that CI systems can tell when it started failing.
     pub fn new(name: &str, status: Status, text: &str) -> TestCase {
         TestCase { name: name.into(), subject: None, status: Some(status), text: text.into() }
     }
 
-    /// Makes a test case from a verdict. An untested verdict becomes a skipped case.
+    /// Creates a test case from a verdict. An untested verdict becomes a skipped case.
     pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> TestCase {
         let status = decision.and_then(Decision::status);
         TestCase { name: name.into(), subject: None, status, text: text.into() }
     }
 
-    /// A harm neither passes nor fails, so it is a skipped case. Its name, too, must not change with its count.
+    /// Creates a skipped case for a harm, which neither passes nor fails. `name` must not depend on the harm's count.
     pub fn harm(name: &str, text: &str) -> TestCase {
         TestCase { name: format!("harm: {name}"), subject: None, status: None, text: text.into() }
     }
 
-    /// What has no verdict is a skipped case, or an error if it makes the result inconclusive.
+    /// Creates a skipped case for an omission, or an error if the omission makes the result inconclusive.
     pub fn omitted(omission: &Omission) -> TestCase {
         let status = if omission.excuse == Excuse::None { Some(Status::Inconclusive) } else { None };
         TestCase { name: format!("not judged: {}", omission.what), subject: None, status, text: omission.predicate() }
     }
 
-    /// What to call the case beside its verdict.
+    /// Returns the name to display next to the verdict.
     pub fn label(&self) -> &str {
         self.subject.as_ref().unwrap_or(&self.name)
     }
@@ -77,11 +78,11 @@ impl Suite {
         Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
     }
 
-    /// Adds what has no verdict. If that alone makes the `status` inconclusive, it is an error.
+    /// Adds a case for each omission. If omissions alone make `status` inconclusive, they are reported as errors.
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
-        let is_the_cause = status == Status::Inconclusive && self.count("error") == 0;
+        let are_sole_cause = status == Status::Inconclusive && self.count("error") == 0;
         self.cases.extend(omissions.iter().map(|omission| match omission.excuse {
-            Excuse::Design if is_the_cause => TestCase { status: Some(status), ..TestCase::omitted(omission) },
+            Excuse::Design if are_sole_cause => TestCase { status: Some(status), ..TestCase::omitted(omission) },
             _ => TestCase::omitted(omission),
         }));
         self

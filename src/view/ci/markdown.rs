@@ -1,4 +1,4 @@
-//! The writer of Markdown, in the dialect of GitHub and GitLab. All text is escaped, so it never becomes markup.
+//! Writes Markdown in the dialect of GitHub and GitLab. All text is escaped, so it never becomes markup.
 
 use super::junit::TestCase;
 use crate::campaign::Status;
@@ -9,7 +9,7 @@ use crate::scenario::text::escape_control_chars;
 /// The size limit of one table, list or code block, in bytes. A report has at most six blocks, and GitHub allows 65,536
 /// characters in a comment.
 const BLOCK_MAX: usize = 9_000;
-/// The largest number of characters in one cell or paragraph.
+/// The maximum number of characters in one cell or paragraph.
 const TEXT_MAX: usize = 600;
 
 /// A builder for a Markdown report.
@@ -20,7 +20,7 @@ impl Markdown {
         Markdown(format!("### {} {}\n\n", sign(status), literal(verdict, "|")))
     }
 
-    /// Begins a report that has no verdict, and therefore no sign.
+    /// Starts a report that has no verdict, and therefore no status symbol.
     pub fn without_verdict(heading: &str) -> Markdown {
         Markdown(format!("### {}\n\n", literal(heading, "|")))
     }
@@ -35,27 +35,27 @@ impl Markdown {
 
     pub fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
         let row = |cells: [String; N]| format!("| {} |", cells.map(|cell| literal(&cell, "\\|")).join(" | "));
-        let head = format!("{}\n|{}\n", row(header.map(String::from)), "---|".repeat(N));
-        self.block(&head, rows.into_iter().map(row).collect(), "");
+        let header_lines = format!("{}\n|{}\n", row(header.map(String::from)), "---|".repeat(N));
+        self.block(&header_lines, rows.into_iter().map(row).collect(), "");
     }
 
-    /// A table of numbers, and what its intervals are.
+    /// Adds a table of numbers, followed by a paragraph that explains its intervals.
     #[cfg(feature = "cli")]
     pub fn numbers(&mut self, table: &crate::plot::table::Table) {
-        let (head, rows) = crate::view::table_files::markdown_lines(table);
-        self.block(&head, rows, "");
+        let (header_lines, rows) = crate::view::table_files::markdown_lines(table);
+        self.block(&header_lines, rows, "");
         self.paragraph(&[std::slice::from_ref(&table.subtitle), &table.notes].concat().join(" "));
     }
 
-    /// A table of the cases that did not pass, the violated ones first.
+    /// Adds a table of the test cases that did not pass, violations first.
     pub fn problems(&mut self, cases: &[TestCase]) {
-        let mut open: Vec<_> = cases.iter().filter_map(|case| Some((case.status?, case))).collect();
-        open.retain(|(status, _)| *status != Status::Passed);
-        open.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
+        let mut problems: Vec<_> = cases.iter().filter_map(|case| Some((case.status?, case))).collect();
+        problems.retain(|(status, _)| *status != Status::Passed);
+        problems.sort_by_key(|(status, _)| std::cmp::Reverse(*status));
         let row = |(status, case): (Status, &TestCase)| {
             [format!("{} {status}", sign(status)), case.label().into(), case.text.lines().next().unwrap_or("").into()]
         };
-        self.table(["verdict", "of", "why"], open.into_iter().map(row));
+        self.table(["verdict", "of", "why"], problems.into_iter().map(row));
     }
 
     pub fn code(&mut self, text: &str) {
@@ -84,16 +84,16 @@ impl Markdown {
         format!("{}<sub>{}</sub>\n\n", self.0, program())
     }
 
-    /// Adds as many lines as fit into [`BLOCK_MAX`]. Adds nothing if there are no lines.
-    fn block(&mut self, head: &str, lines: Vec<String>, foot: &str) {
-        let mut size = head.len() + foot.len();
+    /// Adds as many lines as fit into [`MAX_BLOCK_BYTES`]. Adds nothing if there are no lines.
+    fn block(&mut self, header: &str, lines: Vec<String>, footer: &str) {
+        let mut size = header.len() + footer.len();
         let fits = |line: &&String| {
             size += line.len() + 1;
             size <= BLOCK_MAX
         };
         let shown = lines.iter().take_while(fits).count();
         if shown > 0 {
-            self.0 += &format!("{head}{}\n{foot}\n", lines[..shown].join("\n"));
+            self.0 += &format!("{header}{}\n{footer}\n", lines[..shown].join("\n"));
         }
         if shown < lines.len() {
             self.0 +=
@@ -110,12 +110,12 @@ pub(super) fn sign(status: Status) -> &'static str {
     }
 }
 
-/// A code fence that is longer than any run of backticks in the text.
-fn fence(text: &str, least: usize) -> String {
-    "`".repeat(text.split(|c| c != '`').map(|run| run.len() + 1).fold(least, usize::max))
+/// Returns a code fence that is longer than any run of backticks in `text`.
+fn fence(text: &str, min_length: usize) -> String {
+    "`".repeat(text.split(|c| c != '`').map(|run| run.len() + 1).fold(min_length, usize::max))
 }
 
-/// Escapes a text for the start of a line, where it could begin a list, a rule or one of GitLab's quick actions.
+/// Escapes text for the start of a line, where it could begin a list, a rule or a GitLab quick action.
 pub(in crate::view) fn line(text: &str) -> String {
     let mut text = literal(text, "|");
     let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
@@ -125,7 +125,7 @@ pub(in crate::view) fn line(text: &str) -> String {
     text
 }
 
-/// Escapes all markup in a text. `pipe` replaces `|` within code spans, since tables need it escaped.
+/// Escapes all markup in `text`. `pipe` replaces `|` within code spans, since tables need it escaped.
 pub(in crate::view) fn literal(text: &str, pipe: &str) -> String {
     let text = escape_control_chars(text);
     let (kept, rest) = text.split_at(text.char_indices().nth(TEXT_MAX).map_or(text.len(), |(end, _)| end));

@@ -1,4 +1,4 @@
-//! Reports for CI systems. `junit` and `markdown` are the two writers; the other files say what each command reports.
+//! Reports for CI systems. `junit` and `markdown` are the writers; the other modules build the report of each command.
 
 pub(crate) mod changes;
 pub(crate) mod check;
@@ -17,15 +17,15 @@ use markdown::Markdown;
 /// Introduces the commands that write regression tests.
 const TEST_ADVICE: &str = "To write a regression test:";
 
-/// The JUnit report of a command that could not be carried out.
-pub(crate) fn junit_of_error(name: &str, command: &str, why: &str) -> String {
-    Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, why)]).xml()
+/// Returns the JUnit report of a command that ended with an error.
+pub(crate) fn junit_of_error(name: &str, command: &str, message: &str) -> String {
+    Suite::new(name, vec![TestCase::new(command, Status::Inconclusive, message)]).xml()
 }
 
-/// The Markdown report of a command that could not be carried out.
+/// Returns the Markdown report of a command that ended with an error.
 #[cfg(feature = "cli")]
-pub(crate) fn markdown_of_error(name: &str, command: &str, why: &str) -> String {
+pub(crate) fn markdown_of_error(name: &str, command: &str, message: &str) -> String {
     let mut page = Markdown::new(Status::Failed, &format!("{name}: {command} ended with an error"));
-    page.code(why);
+    page.code(message);
     page.finish()
 }

@@ -1,4 +1,4 @@
-//! The reports of a run, a sweep, a choice or drills. A test case is an expectation in a setting, or a step.
+//! The CI reports of `run`, `sweep`, `choose` and `drill`. Each test case is a step, or an expectation in one setting.
 
 use super::{Markdown, Suite, TestCase};
 use crate::campaign::Status;
@@ -13,24 +13,24 @@ use crate::view::form::setup;
 use crate::view::omissions;
 use crate::view::terminal::{seen_in_run, seen_in_sweep};
 
-/// The columns of the table of what the clients saw.
+/// The width of the table of client outcomes, in columns.
 const WIDTH: usize = 100;
 
-/// The data from which the CI reports of a run or a sweep are written.
+/// The input to the CI reports of a run or a sweep.
 pub(crate) struct Report<'a> {
     pub name: &'a str,
     pub status: Status,
     pub summary: &'a Summary,
-    /// Whether the results come from `choose`, whose status depends only on its answer, even if other settings violate
-    /// bounds.
+    /// Whether the results come from `choose`, whose status depends only on its recommendation, even if other settings
+    /// violate bounds.
     pub is_choice: bool,
-    /// The text for a terminal, without styles.
+    /// The terminal output, without ANSI styles.
     pub screen: String,
-    /// The commands that repeat the first violating runs of a sweep.
+    /// The commands that reproduce the first violating runs of a sweep.
     pub repeats: Vec<String>,
-    /// Gives the table of a sweep's screen, with intervals. It reads all runs again.
+    /// Builds the table that the terminal shows for a sweep, with intervals. This reads all runs again.
     pub table: Box<dyn Fn() -> Option<Table> + 'a>,
-    /// Gives the command that repeats the run of a setting and a seed, if the results are stored.
+    /// Returns the command that reproduces the run of a setting and a seed, if the results are stored.
     pub replay: Box<dyn Fn(usize, u64) -> Option<String> + 'a>,
 }
 
@@ -68,16 +68,16 @@ impl Report<'_> {
             page.paragraph(&worst);
         }
 
-        let (ran, seen) = match self.summary {
+        let (setup_lines, outcome_table) = match self.summary {
             Summary::Run(run) => (setup::run_lines(run), seen_in_run(run, WIDTH)),
             Summary::Sweep(sweep) => (setup::sweep_lines(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
         };
-        page.paragraph(&ran.join("; "));
+        page.paragraph(&setup_lines.join("; "));
         let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
         if let Some(sheet) = sweep.and_then(|sweep| CaseSheet::from_sweep(sweep, selection, usize::MAX)) {
             add_cases(&mut page, sheet);
         }
-        page.code(seen.trim_end());
+        page.code(outcome_table.trim_end());
         if !self.is_choice || self.status == Status::Failed {
             page.problems(&cases);
             page.code(&self.repeats.join("\n"));
@@ -99,7 +99,7 @@ impl Report<'_> {
         page.finish()
     }
 
-    /// Whether the exit status is 0 although there were no expectations, or a property was not tested.
+    /// Returns whether the exit status is 0 although there were no expectations, or a property was not tested.
     pub(super) fn is_untested(&self, cases: &[TestCase]) -> bool {
         self.status == Status::Passed && (cases.is_empty() || cases.iter().any(|case| case.status.is_none()))
     }
@@ -111,7 +111,7 @@ impl Report<'_> {
         }
     }
 
-    /// Why what has no verdict may have made the result inconclusive.
+    /// Returns the reason if the result is inconclusive and omissions may be the cause.
     fn open_omissions(&self) -> Option<&'static str> {
         if self.status != Status::Inconclusive {
             return None;
@@ -122,7 +122,7 @@ impl Report<'_> {
     pub(super) fn verdict(&self, cases: &[TestCase]) -> String {
         let is_explained_by_a_case = cases.iter().any(|case| case.status == Some(self.status));
         match self.open_omissions() {
-            Some(why) if !is_explained_by_a_case => why.into(),
+            Some(reason) if !is_explained_by_a_case => reason.into(),
             _ if self.status == Status::Passed => {
                 self.of_cases(cases) + &omissions::reservation(&self.summary.omissions())
             }
@@ -171,8 +171,8 @@ impl Report<'_> {
         cases
     }
 
-    /// The harms that clients saw, asserted or not; for a choice, only in the settings that the answer names. Each harm
-    /// has a stable name, and a text with its count.
+    /// Returns the harms that clients saw, asserted or not, each as a stable name and a text with its count. For
+    /// `choose`, only the recommended settings are included.
     fn harms(&self) -> Vec<(String, String)> {
         match self.summary {
             Summary::Run(run) => {
@@ -198,7 +198,9 @@ impl Report<'_> {
                 let mut seen: Vec<_> = headline.chain(others).filter(|(_, setting, _)| is_shown(*setting)).collect();
                 seen.sort();
                 seen.iter()
-                    .map(|(kind, at, text)| (in_setting(kind.words(), sweep, *at), in_setting(text, sweep, *at)))
+                    .map(|(kind, index, text)| {
+                        (in_setting(kind.words(), sweep, *index), in_setting(text, sweep, *index))
+                    })
                     .collect()
             }
         }

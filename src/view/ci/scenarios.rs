@@ -19,7 +19,8 @@ use crate::results::files::pretty;
 use crate::scenario::text::escape_control_chars;
 use crate::view::compare_wording::{answer, in_setting};
 
-/// The bytes of Markdown after which no scenario's own report is added. GitHub takes 65,536 characters in a comment.
+/// The Markdown size in bytes beyond which no more per-scenario reports are appended. GitHub allows 65,536 characters
+/// in a comment.
 const MARKDOWN_MAX: usize = 60_000;
 
 const WITHOUT_EXPECTATIONS: &str = "without expectations";
@@ -33,29 +34,29 @@ record! {
         /// `Failed` for any error.
         status: Status,
         pub exit_status: u8,
-        /// What the verdict of the suite counts it as, such as `violated`.
+        /// The category under which the suite's verdict counts this scenario, such as `violated`.
         counted_as: String,
-        /// Whether it does not count as passed although its exit status is 0.
+        /// Whether the scenario does not count as passed although its exit status is 0.
         is_untested: bool,
-        /// Whether the command can judge nothing of it by design.
+        /// Whether the command, by design, can evaluate nothing in this scenario.
         is_skipped: bool,
         verdict: String,
         /// The JUnit suite, which is named after the file since several scenarios may have the same name.
         junit: Suite,
         markdown: String,
         directory: Option<String>,
-        /// Sentences about what has no verdict.
+        /// Sentences about the requested checks that have no verdict.
         left_out: Vec<String>,
-        /// Lines that say how to get a verdict.
+        /// Advice on how to get a verdict.
         advice: Vec<String>,
-        /// What the scenario alone would print as JSON, and with `--details`.
+        /// The output for this scenario alone, as JSON and with `--details`.
         pub json: String,
         pub details: String,
     }
 }
 
 record! {
-    /// A message from the process of one scenario to the suite: first its folder, and then its report or its error.
+    /// A message from a scenario's process to the suite. The folder is sent first, followed by the report or an error.
     #[derive(Default)]
     pub(crate) struct ScenarioMessage {
         pub folder: Option<String>,
@@ -94,8 +95,8 @@ impl ScenarioReport {
             report.seeds.failures.first().map_or(String::new(), |failure| format!("; see seed {}", failure.seed));
         let added = if report.has_added_faults { " (random faults were added)" } else { "" };
         let verdict = format!("{}{added}{seed}", report.answer().trim_end_matches('.'));
-        let whole = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
-        whole.with_omissions(report.outcome.omissions()).untested(report.is_untested().then_some(NOT_TESTED))
+        let combined = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
+        combined.with_omissions(report.outcome.omissions()).untested(report.is_untested().then_some(NOT_TESTED))
     }
 
     pub fn of_stories(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
@@ -110,56 +111,64 @@ impl ScenarioReport {
         .with_omissions(report.omissions())
     }
 
-    /// A scenario of which stories can judge nothing.
+    /// Creates the report of a scenario that has no expectation that an exhaustive check can evaluate.
     pub fn beyond_stories(file: &str) -> ScenarioReport {
-        let because = "stories judge only properties and harms that must be 0; `run` judges its expectations";
-        Self::skipped(file, because)
+        let reason = "stories judge only properties and harms that must be 0; `run` judges its expectations";
+        Self::skipped(file, reason)
     }
 
-    /// A regression test, for which the exhaustive search would only repeat that of its base.
+    /// Creates the report of a regression test, which is skipped because searching it would only repeat the search of
+    /// its base.
     pub fn of_regression_test(file: &str) -> ScenarioReport {
         Self::skipped(file, "it is a regression test, which `run` judges")
     }
 
-    fn skipped(file: &str, because: &str) -> ScenarioReport {
-        let report = Self::of_omission(&Omission::new(file, because, Excuse::Design));
+    fn skipped(file: &str, reason: &str) -> ScenarioReport {
+        let report = Self::of_omission(&Omission::new(file, reason, Excuse::Design));
         ScenarioReport { counted_as: "skipped".into(), is_skipped: true, ..report }
     }
 
-    pub fn of_changes(name: &str, found: &Changes) -> ScenarioReport {
-        let status = found.status();
-        let answer = answer(found);
+    pub fn of_changes(name: &str, comparison: &Changes) -> ScenarioReport {
+        let status = comparison.status();
+        let answer = answer(comparison);
         let counted_as = match status {
             Status::Passed => "with nothing seen to be worse",
             Status::Inconclusive => "undecided",
             _ => "worse",
         };
-        let report =
-            Self::new(name, status, answer.trim_end_matches('.'), changes::suite(found), changes::markdown(found));
-        let mut report = ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&found.left_out);
-        // A suite prints no more of a scenario that has passed.
+        let report = Self::new(
+            name,
+            status,
+            answer.trim_end_matches('.'),
+            changes::suite(comparison),
+            changes::markdown(comparison),
+        );
+        let mut report =
+            ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&comparison.left_out);
+        // The suite prints no other details for a scenario that passed.
         if status == Status::Passed {
-            report.left_out.extend(found.warnings.clone());
-            for row in found.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
+            report.left_out.extend(comparison.warnings.clone());
+            for row in comparison.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
                 report.left_out.push(format!("{}: too rare to tell; {}", in_setting(row, &row.measure), row.reason));
             }
         }
         report
     }
 
-    /// A directory of results that has no verdict.
+    /// Creates the report of a result directory that has no verdict.
     pub fn of_omission(omission: &Omission) -> ScenarioReport {
         let case = TestCase::omitted(omission);
-        let is_open = omission.excuse == Excuse::None;
+        let is_unexcused = omission.excuse == Excuse::None;
         let status = case.status.unwrap_or(Status::Passed);
         let verdict = case.text.clone();
         let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
-        let counted_as = if is_open { "unfinished" } else { "not judged" }.into();
+        let counted_as = if is_unexcused { "unfinished" } else { "not judged" }.into();
         let json = json!({ "left_out": [omission.encode()] }).to_string();
-        ScenarioReport { counted_as, is_untested: !is_open, json, ..report }
+        ScenarioReport { counted_as, is_untested: !is_unexcused, json, ..report }
     }
 
-    /// A scenario that only one of two suites has. One that went missing may hide a regression.
+    /// Creates the report of a scenario that is in only one of the compared suites. A missing one may hide a
+    /// regression.
     pub fn of_one_side(name: &str, is_missing: bool) -> ScenarioReport {
         let (status, counted_as, verdict) = if is_missing {
             (Status::Inconclusive, "missing in new", "missing in new: it was removed, renamed, or ended with an error")
@@ -171,7 +180,7 @@ impl ScenarioReport {
         ScenarioReport { counted_as: counted_as.into(), is_untested: !is_missing, ..report }
     }
 
-    /// A scenario with several `folders` of results. Each of the `commands` compares one pair.
+    /// Creates the report of a scenario with several result `folders`. Each of the `commands` compares one pair.
     pub fn ambiguous(name: &str, folders: &[String], commands: Vec<String>) -> ScenarioReport {
         let status = Status::Inconclusive;
         let verdict = format!("several results, and nothing records which is current: {}", folders.join(", "));
@@ -183,8 +192,8 @@ impl ScenarioReport {
         let mut page = Markdown::new(status, &format!("{name} has several results"));
         page.code(&advice.join("\n"));
         let suite = Suite::new(name, vec![TestCase::new("compare", status, &explanation)]);
-        let because = format!("it has {explanation}");
-        let omission = Omission::new(name, &because, Excuse::None);
+        let reason = format!("it has {explanation}");
+        let omission = Omission::new(name, &reason, Excuse::None);
         ScenarioReport {
             counted_as: "undecided".into(),
             json: json!({ "left_out": [omission.encode()] }).to_string(),
@@ -199,26 +208,30 @@ impl ScenarioReport {
     }
 
     fn with_omissions(self, omissions: &[Omission]) -> ScenarioReport {
-        let is_partly =
+        let is_partial =
             self.status == Status::Passed && omissions.iter().any(|omission| omission.excuse == Excuse::Design);
-        let counted_as = if is_partly { PASSED_IN_PART.into() } else { self.counted_as };
+        let counted_as = if is_partial { PASSED_IN_PART.into() } else { self.counted_as };
         ScenarioReport { left_out: sentences(omissions), counted_as, ..self }
     }
 
-    fn untested(self, why: Option<&str>) -> ScenarioReport {
-        ScenarioReport { counted_as: why.map_or(self.counted_as, String::from), is_untested: why.is_some(), ..self }
+    fn untested(self, category: Option<&str>) -> ScenarioReport {
+        ScenarioReport {
+            counted_as: category.map_or(self.counted_as, String::from),
+            is_untested: category.is_some(),
+            ..self
+        }
     }
 
-    pub fn of_error(file: &str, command: &str, exit_status: u8, why: &str) -> ScenarioReport {
-        let suite = Suite::new(file, vec![TestCase::new(command, Status::Inconclusive, why)]);
-        let verdict = why.lines().next().unwrap_or("");
-        let markdown = markdown_of_error(file, command, why);
+    pub fn of_error(file: &str, command: &str, exit_status: u8, message: &str) -> ScenarioReport {
+        let suite = Suite::new(file, vec![TestCase::new(command, Status::Inconclusive, message)]);
+        let verdict = message.lines().next().unwrap_or("");
+        let markdown = markdown_of_error(file, command, message);
         let verdict = verdict.strip_prefix(&format!("{file}: ")).unwrap_or(verdict);
         ScenarioReport { exit_status, ..Self::new(file, Status::Failed, verdict, suite, markdown) }
     }
 
-    fn marked<M: ToString>(&self, mark: fn(Status) -> M) -> String {
-        if self.is_untested { "–".into() } else { mark(self.status).to_string() }
+    fn marked<M: ToString>(&self, status_symbol: fn(Status) -> M) -> String {
+        if self.is_untested { "–".into() } else { status_symbol(self.status).to_string() }
     }
 
     fn new(file: &str, status: Status, verdict: &str, suite: Suite, markdown: String) -> ScenarioReport {
@@ -258,7 +271,8 @@ impl ScenarioReport {
 pub(crate) struct SuiteReport(pub Vec<ScenarioReport>);
 
 impl SuiteReport {
-    /// Skipped scenarios decide nothing, but a suite of only those is inconclusive.
+    /// Creates a suite report. Skipped scenarios do not affect the status, unless all are skipped, which is
+    /// inconclusive.
     pub fn new(mut reports: Vec<ScenarioReport>) -> SuiteReport {
         if reports.iter().all(|report| report.is_skipped) {
             for report in &mut reports {
@@ -270,7 +284,7 @@ impl SuiteReport {
         SuiteReport(reports)
     }
 
-    /// The worst exit status: an error outranks a violation, which outranks an inconclusive result.
+    /// Returns the worst exit status: an error outranks a violation, which outranks an inconclusive result.
     pub fn exit_status(&self) -> u8 {
         self.0.iter().map(|report| (report.status, report.exit_status)).max().map_or(0, |(_, exit_status)| exit_status)
     }
@@ -293,9 +307,9 @@ impl SuiteReport {
         let width = self.0.iter().map(|report| report.junit.name.chars().count()).max().unwrap_or(0);
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for report in &self.0 {
-            let place = report.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
+            let destination = report.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
             text += &escape_control_chars(&format!(
-                "  {} {:width$}  {}{place}",
+                "  {} {:width$}  {}{destination}",
                 report.marked(mark),
                 report.junit.name,
                 report.verdict
@@ -324,8 +338,8 @@ impl SuiteReport {
         junit::document(&self.0.iter().map(|report| &report.junit).collect::<Vec<_>>())
     }
 
-    /// A table, and the reports of the scenarios that did not pass. The worst come first, since the output may be
-    /// truncated.
+    /// Formats a summary table, followed by the reports of the scenarios that did not pass. The worst come first, since
+    /// the output may be truncated.
     pub fn markdown(&self) -> String {
         let mut reports = Vec::from_iter(&self.0);
         reports.sort_by_key(|report| Reverse(report.status));

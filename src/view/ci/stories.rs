@@ -1,4 +1,5 @@
-//! The reports of an exhaustive check. A test case is a property in a setting, and the text of its failure is the story.
+//! The CI reports of an exhaustive check. Each test case is a property in one setting, and its failure text is the
+//! counterexample.
 
 use super::{Markdown, Suite, TEST_ADVICE, TestCase};
 use crate::campaign::Status;
@@ -6,13 +7,13 @@ use crate::view::stories::{Report, StoryFinding};
 
 fn cases(report: &Report) -> Vec<TestCase> {
     let case = |finding: &StoryFinding| {
-        let end = match finding.status {
+        let suffix = match finding.status {
             Status::Inconclusive if finding.not_tested.is_some() => "",
             Status::Inconclusive if report.is_interrupted => ", but the search was interrupted",
             Status::Inconclusive => ", but the budget is used up",
             _ => "",
         };
-        let mut text = [vec![finding.sentence() + end], finding.story_lines()].concat().join("\n");
+        let mut text = [vec![finding.sentence() + suffix], finding.story_lines()].concat().join("\n");
         if let Some(command) = &finding.test_command {
             text += &format!("\n{TEST_ADVICE}\n  {command}");
         }

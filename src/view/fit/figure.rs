@@ -1,4 +1,4 @@
-//! Measured quantiles as dots on the simulated distribution of latencies.
+//! Plots the measured quantiles as dots on the simulated latency distribution.
 
 use crate::campaign::fit::{ComparedSeries, Fitted};
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
@@ -8,33 +8,38 @@ fn point(fraction: f64, ms: f64) -> Point {
     Point { x: ms, y: 1.0 - fraction, ..Point::default() }
 }
 
-/// A panel for each operation, with a colour for each of its series.
+/// Builds the figure, with one panel per operation and one colour per series.
 pub fn figure(name: &str, fitted: &Fitted) -> Figure {
     let mut panels = Vec::new();
     let mut notes = Vec::new();
     for operation in distinct(fitted.series.iter().map(|series| series.operation)).iter().take(PANELS_MAX) {
-        let of_operation: Vec<&ComparedSeries> =
+        let operation_series: Vec<&ComparedSeries> =
             fitted.series.iter().filter(|series| series.operation == operation).collect();
         let mut lines = Vec::new();
-        for (number, compared) in of_operation.iter().enumerate().take(LINES_MAX) {
-            let (names, colors) = match of_operation.len() {
+        for (index, compared) in operation_series.iter().enumerate().take(LINES_MAX) {
+            let (names, colors) = match operation_series.len() {
                 1 => (["simulated", "measured"], [0, 1]),
-                _ => ([compared.name.as_str(); 2], [number; 2]),
+                _ => ([compared.name.as_str(); 2], [index; 2]),
             };
             let last = compared.quantiles.last().map_or(0.0, |quantile| quantile.fraction);
-            let curve = |is_part: &dyn Fn(f64) -> bool| -> Vec<Point> {
-                compared.curve.iter().filter(|(at, _)| is_part(*at)).map(|(at, ms)| point(*at, *ms)).collect()
+            let curve = |includes: &dyn Fn(f64) -> bool| -> Vec<Point> {
+                compared
+                    .curve
+                    .iter()
+                    .filter(|(fraction, _)| includes(*fraction))
+                    .map(|(fraction, ms)| point(*fraction, *ms))
+                    .collect()
             };
             let dots = compared.quantiles.iter().map(|quantile| point(quantile.fraction, quantile.measured_ms));
-            lines.push(series(names[0], colors[0], SeriesStyle::Line, curve(&|at| at <= last)));
-            let beyond = curve(&|at| at >= last);
-            if beyond.len() > 1 {
-                lines.push(series(names[0], colors[0], SeriesStyle::Dashed, beyond));
+            lines.push(series(names[0], colors[0], SeriesStyle::Line, curve(&|fraction| fraction <= last)));
+            let extrapolated = curve(&|fraction| fraction >= last);
+            if extrapolated.len() > 1 {
+                lines.push(series(names[0], colors[0], SeriesStyle::Dashed, extrapolated));
             }
             lines.push(series(names[1], colors[1], SeriesStyle::Dots, dots.collect()));
         }
         notes.extend(not_drawn_note(
-            &of_operation.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
+            &operation_series.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
             LINES_MAX,
         ));
         let y = axis(format!("{}s that are slower", capital(operation)), Scale::Log, Form::Percent);

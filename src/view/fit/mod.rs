@@ -1,4 +1,4 @@
-//! Measured beside simulated latencies: as a figure, JSON, a table and text for a terminal.
+//! Compares measured and simulated latencies after `fit`, as a figure, JSON, CSV and terminal text.
 
 mod figure;
 #[cfg(feature = "cli")]
@@ -21,7 +21,7 @@ fn ends((low, high): (f64, f64)) -> [f64; 2] {
     [low, high].map(rounded)
 }
 
-/// The result of a fit as JSON, without the fitted scenario.
+/// Returns the result of a fit as JSON, without the fitted scenario.
 pub fn json(name: &str, fitted: &Fitted) -> Json {
     json!({
         "scenario": name,
@@ -82,7 +82,8 @@ fn warning_json(warning: &Warning) -> Json {
     json!({ "kind": warning.kind.name(), "level": warning.level, "text": warning.text })
 }
 
-/// A row for each measured quantile. Names of operations, groups and levels need no quotes, but a rate may have a comma.
+/// Returns CSV with one row per measured quantile. Names of operations, groups and levels need no quoting, but a rate
+/// in a series name may contain a comma, which is removed.
 pub fn csv(fitted: &Fitted) -> String {
     let mut text = String::from("series,op,client,quantile,measured_ms,simulated_ms,error\n");
     for series in &fitted.series {

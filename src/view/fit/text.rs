@@ -1,17 +1,17 @@
-//! The result of a fit on a terminal.
+//! Formats the result of a fit for the terminal.
 
 use crate::campaign::fit::{FORECAST, Fitted, percentile};
 use crate::measure::humanize::compact_number;
 use crate::view::terminal::{BOLD, RESET, align, notices, paragraph, table};
 
-/// The comparison, the fitted delays, the forecasts, the warnings and the notes.
+/// Formats the comparison, the fitted delays, the forecasts, the warnings and the notes.
 pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
     let mut out = format!("{BOLD}{name}{RESET}\n\n");
     let mut rows = table(&["", "", "measured ms", "simulated ms", "error"].map(String::from));
     for series in &fitted.series {
-        for (number, quantile) in series.quantiles.iter().enumerate() {
+        for (index, quantile) in series.quantiles.iter().enumerate() {
             let error = signed_percent(quantile.error());
-            let name = if number == 0 { series.name.clone() } else { String::new() };
+            let name = if index == 0 { series.name.clone() } else { String::new() };
             let measured = quantile.bucket_ms.map_or_else(|| milliseconds(quantile.measured_ms), range);
             rows.add_row([name, percentile(quantile.fraction), measured, milliseconds(quantile.simulated_ms), error]);
         }
@@ -42,8 +42,8 @@ pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
         }
         out += &format!("\n{}", align(&mut rows, 1));
     }
-    for (number, warning) in fitted.warnings.iter().enumerate() {
-        out += if number == 0 { "\n" } else { "" };
+    for (index, warning) in fitted.warnings.iter().enumerate() {
+        out += if index == 0 { "\n" } else { "" };
         paragraph(&mut out, &format!("  {BOLD}warning{RESET} "), 10, &warning.text, width, "");
     }
     notices(&mut out, "\n", fitted.notes.iter(), width);
@@ -59,7 +59,7 @@ fn range((low, high): (f64, f64)) -> String {
     if low == high { low } else { format!("{low} to {high}") }
 }
 
-/// Three significant digits, with the zeros that keep a column aligned.
+/// Formats three significant digits, keeping trailing zeros so that columns stay aligned.
 fn milliseconds(ms: f64) -> String {
     match ms {
         ..1.0 => format!("{ms:.3}"),

@@ -1,4 +1,4 @@
-//! What the clients of one run or one setting saw: a row for each phase, and below it one for each group.
+//! The table of client outcomes for one run or setting: one row per phase, followed by a row per client group.
 
 use super::clients::ClientRows;
 use super::labels::window_label;
@@ -8,8 +8,8 @@ use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, of_setting, wind
 use crate::results::setup::Setup;
 use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
 
-pub(in crate::view) fn run_sheet(run: &SummaryOfRun, contents: Contents) -> Sheet {
-    let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), contents);
+pub(in crate::view) fn run_sheet(run: &SummaryOfRun, level: Contents) -> Sheet {
+    let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), level);
     let has_table = !sheet.columns.is_empty();
     if has_table {
         sheet.legend.extend(legend::sample_note(run));
@@ -22,15 +22,15 @@ pub(in crate::view) fn run_sheet(run: &SummaryOfRun, contents: Contents) -> Shee
     sheet
 }
 
-pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, number: usize, contents: Contents) -> Sheet {
-    let Some(setting) = sweep.settings.get(number) else { return Sheet::default() };
-    let table = of_setting(&sweep.outcomes, number);
-    let mut sheet = phase_rows(table, Some(setting), sweep.setup.as_ref(), contents);
+pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, index: usize, level: Contents) -> Sheet {
+    let Some(setting) = sweep.settings.get(index) else { return Sheet::default() };
+    let table = of_setting(&sweep.outcomes, index);
+    let mut sheet = phase_rows(table, Some(setting), sweep.setup.as_ref(), level);
     let has_table = !sheet.columns.is_empty();
     if has_table {
-        if contents != Contents::Harms {
+        if level != Contents::Harms {
             sheet.legend.extend(legend::missing_latencies(sweep));
-            sheet.legend.extend(legend::p999_of_gets(sweep, table, contents));
+            sheet.legend.extend(legend::p999_of_gets(sweep, table, level));
         }
         sheet.legend.extend(legend::seeds_note(sweep, setting.runs));
     }
@@ -38,29 +38,29 @@ pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, number: usize, cont
     sheet
 }
 
-/// `setting` is `None` for a single run.
-fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option<&Setup>, contents: Contents) -> Sheet {
+/// Builds a sheet with a row per phase. `setting` is `None` for a single run.
+fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option<&Setup>, level: Contents) -> Sheet {
     let runs = setting.map_or(1, |setting| setting.runs as u64);
     if table.iter().all(|outcome| outcome.count < OPERATIONS_MIN * runs) {
         return Sheet::default();
     }
     let mut windows = windows(table);
-    if contents == Contents::All && windows != [Window::Whole] {
+    if level == Contents::All && windows != [Window::Whole] {
         windows.insert(0, Window::Whole);
     }
-    let clients = ClientRows::new(table, &windows, contents);
+    let clients = ClientRows::new(table, &windows, level);
     let mut shown = Vec::new();
     for window in &windows {
         for name in clients.names(&[*window]) {
             shown.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
         }
     }
-    if contents == Contents::Usual && !whole_run::extra_percentiles(table).is_empty() {
+    if level == Contents::Usual && !whole_run::extra_percentiles(table).is_empty() {
         shown.extend(table.iter().find(|outcome| outcome.window == Window::Whole && outcome.is_of_all_clients()));
     }
 
     let mut measures = measure::harms(&shown);
-    if contents != Contents::Harms {
+    if level != Contents::Harms {
         for class in measure::classes(&shown) {
             measures.extend(measure::latencies(table, &shown, &shown, class));
         }

@@ -1,4 +1,4 @@
-//! What the clients of several settings saw: a row for each setting and group, and the phases side by side.
+//! The table of client outcomes for a sweep: one row per setting and client group, with the phases side by side.
 
 use super::clients::ClientRows;
 use super::labels::{RowKey, labelled_sheet, window_label};
@@ -19,10 +19,10 @@ struct Layout<'a> {
     keys: Vec<RowKey<'a>>,
 }
 
-pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -> Sheet {
-    let settings = shown_settings(sweep, contents);
-    let layout = Layout::new(sweep, &settings, contents);
-    let mut sheet = labelled_sheet(sweep, &layout.keys, contents == Contents::All);
+pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, level: Contents) -> Sheet {
+    let settings = shown_settings(sweep, level);
+    let layout = Layout::new(sweep, &settings, level);
+    let mut sheet = labelled_sheet(sweep, &layout.keys, level == Contents::All);
 
     let has_load = !sweep.is_script() && sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);
     if has_load {
@@ -35,9 +35,9 @@ pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -
         sheet.legend.extend(legend::during_note(&layout.windows, sweep.setup.as_ref()));
     }
     sheet.legend.extend(layout.clients.note());
-    if has_load && contents != Contents::Harms {
+    if has_load && level != Contents::Harms {
         sheet.legend.extend(legend::missing_latencies(sweep));
-        sheet.legend.extend(legend::p999_of_gets(sweep, &sweep.outcomes, contents));
+        sheet.legend.extend(legend::p999_of_gets(sweep, &sweep.outcomes, level));
     }
     let unlisted = sweep.settings.len() - settings.len();
     if unlisted > 0 {
@@ -45,7 +45,7 @@ pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -
     }
 
     sheet.findings = findings::below_table(sweep, has_outcomes);
-    run_harms::add_columns(&mut sheet, sweep, contents);
+    run_harms::add_columns(&mut sheet, sweep, level);
     sheet
 }
 
@@ -54,9 +54,9 @@ fn window_column(measure: Measure, window: Window, phase: &str, rows: &[RowSourc
 }
 
 impl<'a> Layout<'a> {
-    fn new(sweep: &'a SummaryOfSweep, settings: &[usize], contents: Contents) -> Layout<'a> {
+    fn new(sweep: &'a SummaryOfSweep, settings: &[usize], level: Contents) -> Layout<'a> {
         let windows = windows(&sweep.outcomes);
-        let clients = ClientRows::new(&sweep.outcomes, &windows, contents);
+        let clients = ClientRows::new(&sweep.outcomes, &windows, level);
         let mut keys = Vec::new();
         for &setting in settings {
             for name in clients.names(&windows) {
@@ -65,14 +65,14 @@ impl<'a> Layout<'a> {
                 }
             }
         }
-        Layout { sweep, contents, windows, clients, keys }
+        Layout { sweep, contents: level, windows, clients, keys }
     }
 
     fn rows(&self, window: Window) -> Vec<RowSource<'a>> {
         self.rows_among(window, &self.clients.names(&[window]))
     }
 
-    /// The rows of a window, blank for the clients that are not `listed`.
+    /// Returns the rows of a window, blank for the clients that are not `listed`.
     fn rows_among(&self, window: Window, listed: &[&str]) -> Vec<RowSource<'a>> {
         let row = |key: &RowKey<'_>| match find(&self.sweep.outcomes, key.setting, window, key.clients) {
             _ if !listed.contains(&key.clients) => RowSource::Blank,
@@ -90,12 +90,12 @@ impl<'a> Layout<'a> {
     fn add_windows(&self, sheet: &mut Sheet) {
         let shown: Vec<_> = self.windows.iter().flat_map(|window| self.outcomes(*window)).collect();
         let mut all_measures = Vec::new();
-        let mut note_on_unchanged = None;
+        let mut unchanged_note = None;
         for &window in &self.windows {
             let unchanged = self.unchanged_classes(window);
             let measures = self.measures(window, &unchanged, &shown);
             if !unchanged.is_empty() {
-                note_on_unchanged =
+                unchanged_note =
                     Some(if measures.is_empty() { legend::CALM.into() } else { legend::as_before(&unchanged) });
             }
             let phase = if window == Window::Whole { "" } else { window_label(window, self.sweep.setup.as_ref()) };
@@ -112,10 +112,11 @@ impl<'a> Layout<'a> {
             }
         }
         sheet.legend = legend::cell_notes(&self.sweep.outcomes, &sheet.columns, &all_measures, &shown);
-        sheet.legend.extend(note_on_unchanged);
+        sheet.legend.extend(unchanged_note);
     }
 
-    /// The operations whose latencies may be left out, since all settings are known to have those of `before`.
+    /// Returns the operation classes whose latencies can be omitted, because they are known to match `before` in all
+    /// settings.
     fn unchanged_classes(&self, window: Window) -> Vec<OpClass> {
         if window != Window::After || self.contents != Contents::Usual {
             return Vec::new();
@@ -130,7 +131,7 @@ impl<'a> Layout<'a> {
         classes
     }
 
-    /// `shown` are the outcomes of all windows.
+    /// Returns the measures to show for `window`. `shown` holds the outcomes of all windows.
     fn measures(&self, window: Window, unchanged: &[OpClass], shown: &[&Outcome]) -> Vec<Measure> {
         let outcomes = self.outcomes(window);
         let mut measures = measure::harms(&outcomes);
@@ -144,14 +145,14 @@ impl<'a> Layout<'a> {
         if self.contents == Contents::Harms {
             return measures;
         }
-        // `before` has each maximum that a later window has, to compare it with.
+        // `before` shows every maximum that a later window shows, for comparison.
         let compared = if window == Window::Before { shown } else { &outcomes };
         for class in measure::classes(&outcomes) {
             if !unchanged.contains(&class) {
                 measures.extend(measure::latencies(&self.sweep.outcomes, &outcomes, compared, class));
             }
         }
-        // Without latencies, a phase still has its place.
+        // A phase without latencies still gets a column.
         if measures.is_empty() && unchanged.is_empty() && matches!(window, Window::During | Window::After) {
             measures.push(Measure::FailedOperations);
         }

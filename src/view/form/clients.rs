@@ -1,4 +1,4 @@
-//! The groups and regions of clients that get rows of their own.
+//! Decides which client groups and regions get their own rows.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,12 @@ use crate::measure::metrics::Stat;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, of_setting};
 use crate::results::overview::exceeds;
 
-/// Of more groups than this, only those that fared badly get rows.
+/// With more groups than this, only harmed or slow groups get rows.
 const GROUPS_MAX: usize = 6;
 
-/// The file names its groups, so each has a row. Nobody has named the clients of a region, which have rows where they differ.
+/// The client groups and regions to list in each window.
+///
+/// Groups get a row each, because the user named them in the scenario. Regions get rows only where they differ.
 pub(super) struct ClientRows<'a> {
     groups: Vec<&'a str>,
     windows_of_groups: Vec<Window>,
@@ -22,7 +24,7 @@ pub(super) struct ClientRows<'a> {
 }
 
 impl<'a> ClientRows<'a> {
-    pub fn new(table: &'a [Outcome], windows: &[Window], contents: Contents) -> ClientRows<'a> {
+    pub fn new(table: &'a [Outcome], windows: &[Window], level: Contents) -> ClientRows<'a> {
         let mut groups = Vec::new();
         let mut regions = Vec::new();
         let mut seen = BTreeSet::new();
@@ -34,31 +36,31 @@ impl<'a> ClientRows<'a> {
         }
 
         let group_count = groups.len();
-        if group_count > GROUPS_MAX && contents != Contents::All {
+        if group_count > GROUPS_MAX && level != Contents::All {
             let affected = harmed_or_slow_clients(table);
             groups.retain(|group| affected.contains(group));
         }
-        let mut windows_of_groups = windows.to_vec();
-        if contents == Contents::Harms {
-            windows_of_groups.retain(|window| do_clients_differ(table, &groups, *window, contents));
+        let mut group_windows = windows.to_vec();
+        if level == Contents::Harms {
+            group_windows.retain(|window| do_clients_differ(table, &groups, *window, level));
         }
 
-        let mut windows_of_regions = windows.to_vec();
-        if contents != Contents::All {
-            windows_of_regions.retain(|window| do_clients_differ(table, &regions, *window, contents));
+        let mut region_windows = windows.to_vec();
+        if level != Contents::All {
+            region_windows.retain(|window| do_clients_differ(table, &regions, *window, level));
         }
         regions.retain(|region| !outcomes_of(table, region).all(|outcome| repeats_a_group(table, outcome, &groups)));
 
         ClientRows {
             unlisted_groups: group_count - groups.len(),
             groups,
-            windows_of_groups,
+            windows_of_groups: group_windows,
             regions,
-            windows_of_regions,
+            windows_of_regions: region_windows,
         }
     }
 
-    /// The clients that have a row in any of these windows, all clients first.
+    /// Returns the names of the clients that have a row in any of `windows`, starting with `ALL_CLIENTS`.
     pub fn names(&self, windows: &[Window]) -> Vec<&'a str> {
         let mut names = vec![ALL_CLIENTS];
         if windows.iter().any(|window| self.windows_of_groups.contains(window)) {
@@ -70,7 +72,7 @@ impl<'a> ClientRows<'a> {
         names
     }
 
-    /// Says which groups have no row.
+    /// Returns a note on the groups that have no row.
     pub fn note(&self) -> Option<String> {
         if self.unlisted_groups > 0 {
             Some(format!("{} saw no harm", pluralize(self.unlisted_groups, "further group")))
@@ -100,14 +102,14 @@ fn harmed_or_slow_clients(table: &[Outcome]) -> BTreeSet<&str> {
     names
 }
 
-fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, contents: Contents) -> bool {
+fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, level: Contents) -> bool {
     let names: BTreeSet<&str> = names.iter().copied().collect();
     for outcomes in by_setting(table) {
         let peers: Vec<&Outcome> = outcomes
             .iter()
             .filter(|outcome| outcome.window == window && names.contains(outcome.clients.as_str()))
             .collect();
-        if contents != Contents::Harms && !slow_outcomes(&peers).is_empty() {
+        if level != Contents::Harms && !slow_outcomes(&peers).is_empty() {
             return true;
         }
         // Significance depends on both sample sizes, so no single peer can represent the others.
@@ -120,7 +122,7 @@ fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, contents
     false
 }
 
-/// Whether the clients of a region are those of one group.
+/// Returns whether a region has the same counts as one of `groups`, which suggests that they are the same clients.
 fn repeats_a_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> bool {
     let counts = |outcome: &Outcome| [outcome.count, outcome.failed, outcome.stale];
     let mut peers = of_setting(table, region.setting).iter().filter(|peer| peer.window == region.window);
@@ -132,13 +134,14 @@ fn has_more_harm(outcome: &Outcome, other: &Outcome) -> bool {
         || is_greater_share([outcome.stale, outcome.reads], [other.stale, other.reads])
 }
 
-/// Each share is a number of events and one of operations.
-fn is_greater_share(share: [u64; 2], other: [u64; 2]) -> bool {
+/// Returns whether `rate` is significantly higher than `other`. Each is given as `[events, operations]`.
+fn is_greater_share(rate: [u64; 2], other: [u64; 2]) -> bool {
     let with_weight = |[events, operations]: [u64; 2]| (events as f64 / operations as f64, operations as f64);
-    share[1].min(other[1]) >= OPERATIONS_MIN && exceeds(with_weight(share), with_weight(other))
+    rate[1].min(other[1]) >= OPERATIONS_MIN && exceeds(with_weight(rate), with_weight(other))
 }
 
-/// The outcomes in which P50 or P99 of some operation is known to be at least twice the lowest. They may repeat.
+/// Returns the outcomes in which P50 or P99 of some operation is known to be at least twice the lowest. The result may
+/// contain duplicates.
 fn slow_outcomes<'a>(outcomes: &[&'a Outcome]) -> Vec<&'a Outcome> {
     let mut slow = Vec::new();
     for class in CLASSES {

@@ -1,4 +1,4 @@
-//! The sentences below a table of what the clients saw: the harms that have no column, and those that were not seen.
+//! The sentences below a table of client outcomes: harms that have no column, and harms that were not observed.
 
 use super::run_harms::{self, headline_harm, is_lower_bound};
 use super::worst_step;
@@ -11,30 +11,30 @@ use crate::results::outcomes::{Outcome, of_setting};
 use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
 use crate::view::harm_words::{SomeRuns, counted_per_run, loss_causes, lost_to, per_run, per_run_sentence};
 
-/// The harms that a table of outcomes has.
+/// The harms that have columns in a table of outcomes.
 const TABLED: [CheckHarmKind; 2] = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations];
 
 #[derive(Clone, Default)]
 pub(in crate::view) struct Findings {
     pub harms: Vec<String>,
-    /// `No failures or lost writes.`
+    /// A sentence such as `No failures or lost writes.`
     pub unseen: Option<String>,
 }
 
-/// The metrics of some runs, added up.
+/// Metric totals over a number of runs.
 struct Totals<'a> {
     runs: usize,
     sum: &'a dyn Fn(&Metric) -> Option<f64>,
 }
 
-/// Which harms some runs have measured, and which they had.
+/// The harms that were measured in a set of runs, and those that occurred.
 struct Evidence<'a> {
     table: &'a [Outcome],
     measured: Vec<HarmKind>,
     occurred: Vec<CheckHarmKind>,
 }
 
-/// `has_table` says that a table has the failures and the stale reads.
+/// Returns the findings of a run. `has_table` is whether a table already shows the failures and stale reads.
 pub(super) fn in_run(run: &SummaryOfRun, has_table: bool) -> Findings {
     let totals = Totals { runs: 1, sum: &|metric| run.metric(metric) };
     let mut harms = Vec::new();
@@ -49,8 +49,8 @@ pub(super) fn in_run(run: &SummaryOfRun, has_table: bool) -> Findings {
     }
 
     let operations = run.metric(&Metric::Count(MetricOp::Ops)).unwrap_or(0.0);
-    let is_transcribed = !run.script.is_empty() && operations <= run.script.len() as f64;
-    if !is_transcribed {
+    let is_fully_scripted = !run.script.is_empty() && operations <= run.script.len() as f64;
+    if !is_fully_scripted {
         let has_early_fault = run.faults.iter().any(|fault| fault.in_warmup);
         harms.extend(worst_step::in_run(run));
         harms.extend(totals.failure_reasons(if has_early_fault { " after the warm-up" } else { "" }));
@@ -80,15 +80,15 @@ pub(super) fn in_run(run: &SummaryOfRun, has_table: bool) -> Findings {
 }
 
 pub(super) fn in_setting(sweep: &SummaryOfSweep, setting: &SettingOfSweep, has_table: bool) -> Findings {
-    // The totals by cause are those of all settings.
-    let is_alone = sweep.settings.len() == 1;
-    let totals = Totals { runs: setting.runs, sum: &|metric| if is_alone { sweep.total(metric) } else { None } };
-    let seen = |kind| headline_harm(sweep, setting.setting, kind).filter(|harm| harm.total > 0);
+    // Totals by cause are summed over all settings, so they apply only if there is just one.
+    let is_only_setting = sweep.settings.len() == 1;
+    let totals = Totals { runs: setting.runs, sum: &|metric| if is_only_setting { sweep.total(metric) } else { None } };
+    let observed = |kind| headline_harm(sweep, setting.setting, kind).filter(|harm| harm.total > 0);
 
     let mut harms = Vec::new();
-    if let Some(lost) = seen(CheckHarmKind::LostWrites) {
+    if let Some(lost) = observed(CheckHarmKind::LostWrites) {
         harms.push(totals.lost_writes(lost.total, lost.fraction, SomeRuns::new(lost.runs_with, setting.runs)));
-        if !is_alone {
+        if !is_only_setting {
             harms.extend(causes_of_losses(sweep));
         }
     }
@@ -102,7 +102,7 @@ pub(super) fn in_setting(sweep: &SummaryOfSweep, setting: &SettingOfSweep, has_t
     harms.extend(worst_step::in_sweep(sweep, Some(setting.setting)));
     harms.extend(totals.failure_reasons(if setting.runs > 1 { " per run" } else { "" }));
     if !has_table {
-        for harm in TABLED.into_iter().filter_map(seen) {
+        for harm in TABLED.into_iter().filter_map(observed) {
             let events = counted_per_run(harm.total, setting.runs, harm.kind.in_catalogue().declaration().noun[0]);
             let runs = in_some_runs(SomeRuns::new(harm.runs_with, setting.runs));
             harms.push(format!("{events} ({}){runs}.", precise_percent(harm.fraction)));
@@ -112,13 +112,13 @@ pub(super) fn in_setting(sweep: &SummaryOfSweep, setting: &SettingOfSweep, has_t
     let evidence = Evidence::new(
         of_setting(&sweep.outcomes, setting.setting),
         |kind| headline_harm(sweep, setting.setting, kind.in_catalogue()).is_some(),
-        |kind| seen(kind).is_some() || setting.other_harms.get(kind.key()).is_some(),
+        |kind| observed(kind).is_some() || setting.other_harms.get(kind.key()).is_some(),
     );
     Findings { harms, unseen: evidence.unseen_harms(seen_words(sweep)) }
 }
 
-/// The findings below a table with a column for each harm that occurred. Without `has_outcomes`, failures and stale reads
-/// have none.
+/// Returns the findings for a table with a column for each harm that occurred. If `has_outcomes` is false, failures and
+/// stale reads have no columns.
 pub(super) fn below_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Findings {
     let mut harms = Vec::from_iter(causes_of_losses(sweep));
     if sweep.is_script() && (sweep.has_step_expectations || !sweep.expect.is_empty()) {
@@ -133,7 +133,7 @@ pub(super) fn below_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Finding
     Findings { harms, unseen: evidence.unseen_harms(seen_words(sweep)) }
 }
 
-/// The findings below grids, which have no room for the rarer harms, nor for the time until the replicas are in sync.
+/// Returns the findings for grids, which have no room for the rarer harms or the time until replicas are in sync.
 #[cfg(feature = "cli")]
 pub(in crate::view) fn below_grids(sweep: &SummaryOfSweep, has_all_settings: bool) -> Findings {
     let mut findings = below_table(sweep, has_all_settings);
@@ -171,16 +171,17 @@ fn causes_of_losses(sweep: &SummaryOfSweep) -> Option<String> {
 }
 
 impl Totals<'_> {
-    /// A count per run; `None` for 0.
+    /// Formats the count of `metric` per run, or returns `None` if it is zero or unknown.
     fn count(&self, metric: &Metric) -> Option<String> {
         let sum = (self.sum)(metric)?;
         (sum > 0.0).then(|| per_run(sum, self.runs))
     }
 
-    /// `168 acknowledged writes (20.7%) were lost with a disk.` Several causes get their counts.
-    fn lost_writes(&self, lost: u64, fraction: f64, some_runs: Option<SomeRuns>) -> String {
+    /// Formats a sentence such as `168 acknowledged writes (20.7%) were lost with a disk.` If there are several causes,
+    /// each is listed with its count.
+    fn lost_writes(&self, lost: u64, fraction: f64, affected_runs: Option<SomeRuns>) -> String {
         let mut sentence = counted_per_run(lost, self.runs, "acknowledged write");
-        // A file may have rounded a small share down to 0.
+        // A result file may have rounded a small fraction down to 0.
         if fraction > 0.0 {
             sentence += &format!(" ({})", precise_percent(fraction));
         }
@@ -192,7 +193,7 @@ impl Totals<'_> {
                 causes.push((count, lost_to(cause)));
             }
         }
-        let runs = in_some_runs(some_runs);
+        let runs = in_some_runs(affected_runs);
         match &causes[..] {
             [] => format!("{sentence}{runs}."),
             [(_, cause)] => format!("{sentence}{cause}{runs}."),
@@ -203,7 +204,8 @@ impl Totals<'_> {
         }
     }
 
-    /// `Failures: 12 timeout, 3 unavailable; 2 failed writes took effect.` The `qualifier` follows the first word.
+    /// Formats a sentence such as `Failures: 12 timeout, 3 unavailable; 2 failed writes took effect.` `qualifier`
+    /// follows the first word.
     fn failure_reasons(&self, qualifier: &str) -> Option<String> {
         let mut phrases = Vec::new();
         for reason in FailureReason::ALL {
@@ -243,14 +245,14 @@ impl<'a> Evidence<'a> {
         }
         match kind {
             HarmKind::LostWrites => CheckHarmKind::COVERED_LOSSES.iter().any(|loss| self.occurred.contains(loss)),
-            // The window of a fault in the warm-up has operations that the totals lack.
+            // The window of a fault in the warm-up includes operations that the totals exclude.
             HarmKind::StaleReads => self.table.iter().any(|outcome| outcome.stale > 0),
             HarmKind::FailedOperations => self.table.iter().any(|outcome| outcome.failed > 0),
         }
     }
 
-    /// `No failures, stale reads or lost writes.` A harm that was not measured is not named.
-    fn unseen_harms(&self, ending: &str) -> Option<String> {
+    /// Formats a sentence such as `No failures, stale reads or lost writes.` Harms that were not measured are omitted.
+    fn unseen_harms(&self, suffix: &str) -> Option<String> {
         let mut unseen = self.measured.clone();
         unseen.retain(|kind| !self.has_seen(*kind));
         let seems_contradicted = unseen.contains(&HarmKind::StaleReads)
@@ -261,8 +263,8 @@ impl<'a> Evidence<'a> {
         let noun = |kind: HarmKind| if kind == HarmKind::FailedOperations { "failures" } else { kind.words() };
         let nouns: Vec<_> = unseen.into_iter().map(noun).collect();
         Some(match nouns.split_last()? {
-            (only, []) => format!("No {only}{ending}{reason}."),
-            (last, others) => format!("No {} or {last}{ending}{reason}.", others.join(", ")),
+            (only, []) => format!("No {only}{suffix}{reason}."),
+            (last, others) => format!("No {} or {last}{suffix}{reason}.", others.join(", ")),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! What the rows and the windows of a table are called.
+//! Labels for the rows and windows of a table.
 
 use super::{Sheet, SheetRow};
 use crate::campaign::advice::answer::{Fit, SettingFit};
@@ -9,14 +9,14 @@ use crate::results::setup::Setup;
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 
-/// Whom a row of a sweep's table is about.
+/// The setting and the clients that a row of a sweep's table covers.
 #[derive(Clone, Copy)]
 pub(super) struct RowKey<'a> {
     pub setting: usize,
     pub clients: &'a str,
 }
 
-/// A column that tells the settings apart.
+/// A column that distinguishes the settings.
 enum Label<'a> {
     Verdict,
     Number,
@@ -40,20 +40,20 @@ pub(in crate::view) fn window_label(window: Window, setup: Option<&Setup>) -> &s
     }
 }
 
-/// The runs that violate an expectation, in a setting whose runs together meet all bounds.
+/// Returns the number of runs that violate an expectation, in a setting whose pooled runs meet all bounds.
 fn runs_against_the_pool(sweep: &SummaryOfSweep, setting: usize) -> Option<usize> {
-    let judged = sweep.answer.as_ref()?.with(Fit::Meets).find(|judged| judged.setting == setting)?;
+    let setting_fit = sweep.answer.as_ref()?.with(Fit::Meets).find(|setting_fit| setting_fit.setting == setting)?;
     if verdict_of_runs(sweep, setting) != Some(Verdict::Broken) {
         return None;
     }
-    judged.bounds.iter().map(|bound| bound.violated_runs).max().filter(|runs| *runs > 0)
+    setting_fit.bounds.iter().map(|bound| bound.violated_runs).max().filter(|runs| *runs > 0)
 }
 
-/// The sign of a setting's verdict, if the sweep has an answer or has not passed.
+/// Returns the symbol for a setting's verdict, if the sweep has a recommendation or did not pass.
 pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> Option<&'static str> {
     if let Some(answer) = &sweep.answer {
-        let judged = answer.settings.iter().find(|judged| judged.setting == setting)?;
-        return Some(match shown_fit(sweep, judged) {
+        let setting_fit = answer.settings.iter().find(|setting_fit| setting_fit.setting == setting)?;
+        return Some(match shown_fit(sweep, setting_fit) {
             Fit::Meets => "✓",
             Fit::Fails => "✗",
             Fit::Undecided => "?",
@@ -71,13 +71,13 @@ pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> O
     })
 }
 
-/// The verdict to display for a setting. If it has too few seeds to decide a bound, that of its runs is used.
-pub(in crate::view) fn shown_fit(sweep: &SummaryOfSweep, judged: &SettingFit) -> Fit {
-    if judged.fit != Fit::Undecided || judged.seeds >= SEEDS_MIN {
-        return judged.fit;
+/// Returns the verdict to display for a setting. With too few seeds to decide a bound, the verdict of its runs is used.
+pub(in crate::view) fn shown_fit(sweep: &SummaryOfSweep, setting_fit: &SettingFit) -> Fit {
+    if setting_fit.fit != Fit::Undecided || setting_fit.seeds >= SEEDS_MIN {
+        return setting_fit.fit;
     }
     let has_load_limits = sweep.answer.as_ref().is_some_and(|answer| !answer.load_limits.is_empty());
-    match verdict_of_runs(sweep, judged.setting) {
+    match verdict_of_runs(sweep, setting_fit.setting) {
         Some(Verdict::Broken) => Fit::Fails,
         Some(Verdict::Held) if has_load_limits => Fit::Meets,
         Some(Verdict::Held | Verdict::NotJudged) | None => Fit::Undecided,
@@ -91,14 +91,14 @@ fn verdict_of_runs(sweep: &SummaryOfSweep, setting: usize) -> Option<Verdict> {
     sweep.expect.iter().filter(|expectation| expectation.setting == setting).map(|expectation| expectation.held).max()
 }
 
-/// A sheet with a numbered row for each setting, and no columns yet.
+/// Creates a sheet with a numbered row for each setting and no columns.
 #[cfg(feature = "cli")]
 pub(in crate::view) fn numbered_sheet(sweep: &SummaryOfSweep) -> Sheet {
     let keys = (0..sweep.settings.len()).map(|setting| RowKey { setting, clients: ALL_CLIENTS });
     labelled_sheet(sweep, &Vec::from_iter(keys), true)
 }
 
-/// A sheet with these rows, and no columns yet.
+/// Creates a sheet with a row for each key and no columns.
 pub(super) fn labelled_sheet(sweep: &SummaryOfSweep, keys: &[RowKey<'_>], has_numbers: bool) -> Sheet {
     let labels = labels(sweep, has_numbers);
     let has_clients = keys.iter().any(|key| key.clients != ALL_CLIENTS);
@@ -130,7 +130,7 @@ fn labels(sweep: &SummaryOfSweep, has_numbers: bool) -> Vec<Label<'_>> {
     }
     labels.extend(sweep.axes.iter().map(|axis| Label::Axis(&axis.name)));
 
-    // A store or a named point may bring quorums that its name does not tell.
+    // A store or a named axis point may set quorums that its name does not show.
     let mut quorums = vec![Quorum::N, Quorum::R, Quorum::W];
     quorums.retain(|quorum| quorum.varies(sweep) && !quorum.is_on_an_axis(sweep));
     if !quorums.is_empty() {
@@ -176,7 +176,7 @@ impl Quorum {
         }
     }
 
-    /// A number, or a consistency level as it is written.
+    /// Returns the value in `setting`: a number, or a consistency level as written.
     pub fn value(self, setting: &SettingOfSweep) -> String {
         match (self, &setting.levels) {
             (Quorum::N, _) => setting.n.to_string(),
@@ -191,7 +191,7 @@ impl Quorum {
         sweep.settings.windows(2).any(|pair| self.value(&pair[0]) != self.value(&pair[1]))
     }
 
-    /// Whether an axis has its name, or has its value in each of its labels.
+    /// Returns whether an axis is named after this quorum, or includes its value in every label.
     fn is_on_an_axis(self, sweep: &SummaryOfSweep) -> bool {
         let is_in_label = |axis: &str, setting: &SettingOfSweep| {
             setting.values.get(axis).is_some_and(|label| label.to_lowercase().contains(&self.value(setting)))

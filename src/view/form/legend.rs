@@ -1,4 +1,4 @@
-//! The phrases that say how to read a table of what the clients saw, and what it lacks.
+//! Legend entries that explain how to read a table of client outcomes, and what is missing from it.
 
 use super::measure::{Measure, class_word};
 use super::{Contents, SheetColumn, peer_timeouts};
@@ -14,16 +14,16 @@ use crate::view::cell::NO_DATA;
 use crate::view::figures::overlaps;
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, p999_hint};
 
-/// Stands for the whole of `after`.
+/// Replaces all columns of the `after` phase.
 pub(in crate::view) const CALM: &str = "after: no harm seen, P50 and P99 within 10% of before";
 
-/// Stands for the latencies of some operations in `after`.
+/// Returns the note that replaces the latencies of `classes` in the `after` phase.
 pub(super) fn as_before(classes: &[OpClass]) -> String {
     let operations: Vec<_> = classes.iter().map(|class| class_word(*class) + "s").collect();
     format!("after: P50 and P99 of {} within 10% of before", operations.join(" and "))
 }
 
-/// How to read the `columns` of some `measures` of the `shown` outcomes.
+/// Returns notes on how to read `columns`, which contain `measures` of the `shown` outcomes.
 pub(super) fn cell_notes(
     table: &[Outcome],
     columns: &[SheetColumn],
@@ -46,7 +46,8 @@ pub(super) fn cell_notes(
     notes
 }
 
-/// Results before format 14 may lack the only number that shows a short fault.
+/// Returns a note if a needed maximum is missing. It may be the only number that shows a short fault, and results
+/// before format 14 may lack it.
 pub(in crate::view) fn missing_maximum(table: &[Outcome], shown: &[&Outcome]) -> Option<String> {
     for outcome in shown {
         for class in CLASSES {
@@ -60,7 +61,7 @@ pub(in crate::view) fn missing_maximum(table: &[Outcome], shown: &[&Outcome]) ->
     None
 }
 
-/// Early formats have no histograms of the phases.
+/// Returns a note if the latencies of some phases are missing, because early formats have no per-phase histograms.
 pub(super) fn missing_latencies(sweep: &SummaryOfSweep) -> Option<String> {
     let has_steps = sweep.setup.as_ref().is_some_and(|setup| !setup.steps.is_empty());
     let mut outcomes = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients());
@@ -72,7 +73,7 @@ pub(super) fn missing_latencies(sweep: &SummaryOfSweep) -> Option<String> {
     }
 }
 
-/// Explains puts that fail although no operation fails but by its get.
+/// Returns a note that explains failed puts when operations fail only through their gets.
 pub(in crate::view) fn failing_updates(outcomes: &[&Outcome]) -> Option<String> {
     for outcome in outcomes.iter().filter(|outcome| outcome.has_updates) {
         if let (Some(gets), Some(puts)) = (outcome.of(GETS), outcome.of(PUTS))
@@ -85,7 +86,7 @@ pub(in crate::view) fn failing_updates(outcomes: &[&Outcome]) -> Option<String> 
     None
 }
 
-/// Says what `during` is, if its name does not, or why it is missing.
+/// Explains the `during` phase if its name is not enough, or explains why it is missing.
 pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) -> Option<String> {
     if windows.contains(&Window::During) {
         setup?.has_several_faults.then(|| "during: first fault to end of last".into())
@@ -94,7 +95,7 @@ pub(in crate::view) fn during_note(windows: &[Window], setup: Option<&Setup>) ->
     }
 }
 
-/// Says why reads were stale where their replicas overlap with those of the writes, which nobody who varies R or W expects.
+/// Explains stale reads despite overlapping read and write quorums, which surprise users who vary R or W.
 pub(in crate::view) fn despite_overlap(sweep: &SummaryOfSweep) -> Option<String> {
     if sweep.settings.windows(2).all(|pair| (pair[0].r, pair[0].w) == (pair[1].r, pair[1].w)) {
         return None;
@@ -105,7 +106,7 @@ pub(in crate::view) fn despite_overlap(sweep: &SummaryOfSweep) -> Option<String>
     let mut guarantees = overlapping.flat_map(|setting| &setting.guarantees);
     let lacking = guarantees.find(|guarantee| guarantee.property == property && !guarantee.guaranteed)?;
 
-    // The runs do not tell which of the reasons was at work.
+    // The runs do not show which of the reasons caused the stale reads.
     let mut reasons: Vec<_> = lacking.reasons.iter().map(|reason| reason.text.as_str()).collect();
     if reasons.is_empty() {
         reasons.push(&lacking.because);
@@ -132,7 +133,8 @@ pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> 
     Some(format!("{} combined{sampled}", pluralize(runs, "seed")))
 }
 
-/// Says why a run has no column for P99.9. How to get more gets depends on its clients and its script.
+/// Explains why a run has no P99.9 column. It gives no advice, because how to get more gets depends on the clients and
+/// the script.
 pub(super) fn p999_in_run(table: &[Outcome]) -> Option<String> {
     let outcomes = table.iter().filter(|outcome| outcome.is_of_all_clients());
     let values: Vec<_> = outcomes.map(|outcome| outcome.latency(GETS, Stat::P999).value).collect();
@@ -140,10 +142,11 @@ pub(super) fn p999_in_run(table: &[Outcome]) -> Option<String> {
     is_missing.then(|| "P99.9 needs 10,000 gets".into())
 }
 
-/// Puts are mostly so few that the seeds for their P99.9 would put off whoever wants that of gets.
-pub(super) fn p999_of_gets(sweep: &SummaryOfSweep, table: &[Outcome], contents: Contents) -> Option<String> {
+/// Returns the P99.9 hint for gets only. Puts are usually so rare that the seeds needed for their P99.9 would
+/// discourage users who only want that of gets.
+pub(super) fn p999_of_gets(sweep: &SummaryOfSweep, table: &[Outcome], level: Contents) -> Option<String> {
     let has_p999 = table.iter().any(|outcome| outcome.latency(GETS, Stat::P999).value.is_ok());
-    if has_p999 && contents != Contents::All {
+    if has_p999 && level != Contents::All {
         return None;
     }
     p999_hint(sweep, table, &[GETS], Counted::Successes)

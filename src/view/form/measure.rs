@@ -1,4 +1,4 @@
-//! The numbers of an outcome that a table can have, each with its heading and its cell.
+//! The measures that a table of outcomes can show, with their headings and cell formats.
 
 use super::SheetColumn;
 use crate::campaign::harms::HarmKind;
@@ -13,13 +13,13 @@ use crate::view::cell::{NO_DATA, in_brackets, text};
 use crate::view::harm_words::{SomeRuns, per_run};
 use crate::view::percentile::name_of;
 
-/// If all shares of failures in a single run are smaller, they are given as counts.
+/// If all failure rates of a single run are below this, failures are shown as counts.
 const SHARE_MIN: f64 = 0.001;
 
-/// What a row of a table has in one window.
+/// The data behind one table row in one window.
 #[derive(Clone, Copy)]
 pub(super) enum RowSource<'a> {
-    /// Its clients are not listed in this window.
+    /// The row's clients are not listed in this window.
     Blank,
     NoOperations,
     OfRun(&'a Outcome),
@@ -48,11 +48,12 @@ impl<'a> RowSource<'a> {
     }
 }
 
-/// The harms that occur in these outcomes. If one kind of operation fails, the zeros of the others are news too.
+/// Returns the measures for the harms in `outcomes`. If one operation class fails, all classes are included, because
+/// their zeros are informative too.
 pub(super) fn harms(outcomes: &[&Outcome]) -> Vec<Measure> {
     let mut harms = Vec::new();
     if outcomes.iter().any(|outcome| outcome.failed > 0 && outcome.operations.is_empty()) {
-        // Early formats count the operations of a group only as a whole.
+        // Early formats store only the total number of operations of a group.
         harms.push(Measure::FailedOperations);
     } else if outcomes.iter().any(|outcome| outcome.failed > 0) {
         harms.extend(classes(outcomes).into_iter().map(Measure::Failed));
@@ -63,13 +64,13 @@ pub(super) fn harms(outcomes: &[&Outcome]) -> Vec<Measure> {
     harms
 }
 
-/// The kinds of operation that these outcomes have.
+/// Returns the operation classes that occur in `outcomes`.
 pub(super) fn classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
     CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.of(*class).is_some())).collect()
 }
 
-/// The percentiles of a kind of operation that any of the `shown` outcomes has the samples for, and the maximum if one of
-/// the `compared` outcomes needs it.
+/// Returns the percentiles of `class` for which any `shown` outcome has enough samples, plus the maximum if one of the
+/// `compared` outcomes needs it.
 pub(super) fn latencies(table: &[Outcome], shown: &[&Outcome], compared: &[&Outcome], class: OpClass) -> Vec<Measure> {
     let mut stats = PERCENTILES.to_vec();
     if compared.iter().any(|outcome| evidence::needs_maximum(table, outcome, class)) {
@@ -87,7 +88,7 @@ pub(super) fn milliseconds(ms: f64) -> String {
     compact_number(if ms < 1.0 { round_significant(ms, 3) } else { ms })
 }
 
-/// Whether the rows are those of a single run with very few failures.
+/// Returns whether failures are shown as counts, which is the case for a single run with very few failures.
 fn counts_failures(rows: &[RowSource<'_>]) -> bool {
     rows.iter().all(|row| match row {
         RowSource::OfRun(outcome) => {
@@ -110,7 +111,7 @@ impl Measure {
         }
     }
 
-    /// The cell in a sweep, whose setting knows whether it rules stale reads out.
+    /// Returns the cell for a sweep setting, which knows whether its configuration rules out stale reads.
     pub fn cell_in(self, outcome: &Outcome, setting: &SettingOfSweep) -> Cell {
         let cell = self.cell(outcome);
         if self == Measure::Stale { setting.with_zero_of(HarmKind::StaleReads, cell) } else { cell }
@@ -138,17 +139,17 @@ impl Measure {
         SheetColumn { phase: phase.into(), subject, name: vec![name], queries: self.queries(rows), ..self.cells(rows) }
     }
 
-    /// A column without a heading.
+    /// Builds a column without a heading.
     pub(super) fn cells(self, rows: &[RowSource<'_>]) -> SheetColumn {
         let mut column = SheetColumn::default();
-        let has_counts = counts_failures(rows);
+        let as_counts = counts_failures(rows);
         for row in rows {
-            self.push_cell(&mut column, row, has_counts);
+            self.push_cell(&mut column, row, as_counts);
         }
         column
     }
 
-    fn push_cell(self, column: &mut SheetColumn, row: &RowSource<'_>, counts_failures: bool) {
+    fn push_cell(self, column: &mut SheetColumn, row: &RowSource<'_>, as_counts: bool) {
         let (outcome, cell) = match *row {
             RowSource::Blank => return column.cells.push(String::new()),
             RowSource::NoOperations => return column.cells.push(NO_DATA.into()),
@@ -161,7 +162,7 @@ impl Measure {
             (Measure::Count, Ok(operations)) => column.cells.push(per_run(operations, row.runs())),
             (Measure::Latency(..), Ok(ms)) => column.cells.push(milliseconds(ms) + &in_brackets(&cell, &milliseconds)),
             (_, Ok(0.0)) => column.cells.push(text(&cell, &compact_number)),
-            (Measure::Failed(class), Ok(_)) if counts_failures => {
+            (Measure::Failed(class), Ok(_)) if as_counts => {
                 column.push_harm(with_commas(outcome.of(class).map_or(0, |operations| operations.failed)), None);
             }
             (Measure::FailedOperations | Measure::Failed(_) | Measure::Stale, Ok(fraction)) => {
@@ -184,7 +185,7 @@ impl Measure {
         queries
     }
 
-    /// The metrics whose values the cells of a window are.
+    /// Returns the metrics that the cells of `window` are values of.
     fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
         match self {
             Measure::Count => vec![Metric::Count(MetricOp::Ops)],

@@ -1,6 +1,7 @@
-//! The form with which every screen and report begins: what ran, and what the clients saw.
+//! The tables that start every terminal output and report: the setup of the runs, and the outcomes that clients saw.
 //!
-//! It lays out the table of outcomes. A number is left out only if it is zero everywhere, or known to be as before the fault.
+//! This module selects the rows and columns and formats the cells; the terminal and the HTML page render the resulting
+//! [`Sheet`]. A number is omitted only if it is zero everywhere, or known to be the same as before the fault.
 
 #[cfg(feature = "cli")]
 pub(super) mod agreement;
@@ -25,59 +26,60 @@ use crate::view::harm_words::SomeRuns;
 use findings::Findings;
 use measure::Measure;
 
-/// How much a sheet has.
+/// How much detail a sheet contains.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Contents {
-    /// Failures, stale reads and lost writes. The scenario's `show` takes the place of the latencies.
+    /// Only failures, stale reads and lost writes. The metrics in the scenario's `show` replace the latencies.
     Harms,
     Usual,
     /// Every setting, group, phase and percentile.
     All,
 }
 
-/// A table in words, which a terminal or a page lays out.
+/// A table of formatted text, ready for the terminal or a page to render.
 #[derive(Clone, Default)]
 pub(super) struct Sheet {
-    /// The headings of the columns that name the rows.
+    /// The headings of the row label columns.
     pub labels: Vec<String>,
     pub rows: Vec<SheetRow>,
     pub columns: Vec<SheetColumn>,
-    /// The rarer harms: each as a column, and as a sentence for a view that has no room for that.
+    /// The rarer harms, each as a column and as a sentence for views that have no room for the column.
     pub rarer: Vec<(SheetColumn, String)>,
     pub findings: Findings,
-    /// Phrases that say how to read the table.
+    /// Notes on how to read the table.
     pub legend: Vec<String>,
 }
 
 #[derive(Clone)]
 pub(super) struct SheetRow {
     pub labels: Vec<String>,
-    /// The setting, if the row is about all its clients.
+    /// The setting index, if the row covers all clients of that setting.
     pub setting: Option<usize>,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct SheetColumn {
-    /// What stands above it and its neighbours; empty for whole runs.
+    /// The heading that spans this column and its neighbours, or empty for whole runs.
     pub phase: String,
-    /// The first word of the heading, which only the first of several neighbours needs: `get`, `failed`.
+    /// The first word of the heading, such as `get` or `failed`. Adjacent columns that share it need to show it only
+    /// once.
     pub subject: String,
     /// The rest of the heading, line by line.
     pub name: Vec<String>,
     pub cells: Vec<String>,
-    /// The rows in which it shows a harm.
+    /// The indices of the rows that show a harm.
     pub harmed_rows: Vec<usize>,
-    /// The first of its harms that only some runs had, by which the legend explains all.
+    /// The run count of the first harm that affected only some runs. The legend uses it as the example for all of them.
     pub some_runs: Option<SomeRuns>,
-    /// The names under which a user may ask for its numbers.
+    /// The queries with which a user can request this column's values.
     pub queries: Vec<Query>,
-    /// What it shows, if it compares the outcomes of settings in one window.
+    /// The window and the measure shown, if the column compares settings within one window.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the terminal collapses rows"))]
     pub source: Option<(Window, Measure)>,
 }
 
 impl Sheet {
-    /// The legend for the columns that it has now.
+    /// Returns the legend, including the entries that depend on the current columns.
     pub fn full_legend(&self) -> Vec<String> {
         let mut legend = self.legend.clone();
         legend.extend(self.columns.iter().find_map(|column| column.some_runs).map(SomeRuns::legend));
@@ -86,13 +88,13 @@ impl Sheet {
 }
 
 impl SheetColumn {
-    /// Adds the cell of a harm that has occurred.
-    fn push_harm(&mut self, number: String, some_runs: Option<SomeRuns>) {
+    /// Appends a cell for a harm that occurred.
+    fn push_harm(&mut self, text: String, affected_runs: Option<SomeRuns>) {
         self.harmed_rows.push(self.cells.len());
-        self.some_runs = self.some_runs.or(some_runs);
-        self.cells.push(match some_runs {
-            Some(runs) => format!("{number} {}", runs.mark()),
-            None => number,
+        self.some_runs = self.some_runs.or(affected_runs);
+        self.cells.push(match affected_runs {
+            Some(runs) => format!("{text} {}", runs.mark()),
+            None => text,
         });
     }
 }

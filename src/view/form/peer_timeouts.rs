@@ -1,12 +1,12 @@
-//! The note on percentiles that show the peer timeout rather than the speed of the replicas.
+//! Detects percentiles that reflect the peer timeout rather than the speed of the replicas.
 
 use crate::measure::humanize::precise_percent;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::outcomes::{GETS, Outcome, PERCENTILES, PUTS, Window};
 use crate::view::place::window_words;
 
-/// Says how many operations waited for a peer timeout, if they reach a percentile that `is_shown` in some of the
-/// `shown` outcomes.
+/// Returns a note on how many operations waited for a peer timeout, if they are enough to affect a percentile for
+/// which `is_shown` holds in one of the `shown` outcomes.
 pub(in crate::view) fn note(
     table: &[Outcome],
     shown: &[&Outcome],
@@ -18,14 +18,14 @@ pub(in crate::view) fn note(
         let mut affected = Vec::new();
         for outcome in table {
             let Some(fraction) = waiting_fraction(outcome, class) else { continue };
-            // The table may have rows for groups of clients in place of this one.
+            // The table may have rows for client groups instead of this outcome.
             let is_listed = shown.iter().any(|row| (row.setting, row.window) == (outcome.setting, outcome.window));
             let reaches = |stat: Stat| is_shown(class, stat) && reaches_percentile(outcome, class, stat, fraction);
             if is_listed && PERCENTILES.into_iter().any(reaches) {
                 affected.push((outcome.window, fraction));
             }
         }
-        // A phase says more than the whole run that contains it.
+        // A phase is more informative than the whole run that contains it.
         if affected.iter().any(|(window, _)| *window != Window::Whole) {
             affected.retain(|(window, _)| *window != Window::Whole);
         }
@@ -45,7 +45,7 @@ pub(in crate::view) fn note(
     Some(format!("{}{when} waited for a peer timeout", phrases.join(" and ")))
 }
 
-/// Returns `None` if no request waited.
+/// Returns the fraction of operations that waited for a peer timeout, or `None` if none did.
 fn waiting_fraction(outcome: &Outcome, class: OpClass) -> Option<f64> {
     let operations = outcome.of(class).filter(|operations| operations.peer_timeouts > 0)?;
     let mut count = operations.count;

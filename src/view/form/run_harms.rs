@@ -1,4 +1,4 @@
-//! The harms that are counted only for whole runs, such as lost writes: as columns, and as sentences that name the settings.
+//! Formats the harms that are counted only per run, such as lost writes, as columns or as sentences that list settings.
 
 use super::{Contents, Sheet, SheetColumn};
 use crate::campaign::harms::total::Harm;
@@ -11,12 +11,12 @@ use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::view::cell::{NO_DATA, text};
 use crate::view::harm_words::{SomeRuns, per_run};
 
-/// The most settings that a sentence names.
+/// The maximum number of settings listed in one sentence.
 const NAMED_MAX: usize = 3;
-/// If their names have more letters, it names only the worst.
+/// If the listed entries are longer than this in total, only the worst setting is listed.
 const NAMES_LETTERS_MAX: usize = 75;
 
-/// One harm in all runs of a setting.
+/// The total of one harm over all runs of a setting.
 struct Total<'a> {
     setting: &'a SettingOfSweep,
     events: u64,
@@ -26,12 +26,12 @@ struct Total<'a> {
     is_in_repair: bool,
 }
 
-/// Whether the judge has forgotten what it would need to count all of a harm.
+/// Returns whether the count of a harm is only a lower bound, because the checker discarded session state.
 pub(super) fn is_lower_bound(kind: CheckHarmKind, notices: &[Notice]) -> bool {
     kind == CheckHarmKind::OwnWritesMissed && notices.iter().any(|notice| notice.kind == NoticeKind::ForgottenSessions)
 }
 
-/// The lost writes, the stale reads or the failures of a setting, if they were measured.
+/// Returns the lost writes, stale reads or failures of a setting, if they were measured.
 pub(super) fn headline_harm(sweep: &SummaryOfSweep, setting: usize, kind: CheckHarmKind) -> Option<&Harm> {
     if !kind.is_headline() {
         return None;
@@ -46,7 +46,7 @@ pub(super) fn occurs(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> bool {
 
 impl<'a> Total<'a> {
     fn new(sweep: &SummaryOfSweep, setting: &'a SettingOfSweep, kind: CheckHarmKind) -> Total<'a> {
-        let (events, some_runs) = match headline_harm(sweep, setting.setting, kind) {
+        let (events, affected_runs) = match headline_harm(sweep, setting.setting, kind) {
             Some(harm) => (harm.total, SomeRuns::new(harm.runs_with, setting.runs)),
             None => (setting.other_harms.get(kind.key()).copied().unwrap_or(0), SomeRuns::of_harm(setting, kind)),
         };
@@ -55,7 +55,7 @@ impl<'a> Total<'a> {
             Some(keys @ 1..) if kind == CheckHarmKind::Divergence => {
                 Total { setting, events: events + keys, some_runs: None, is_lower_bound, is_in_repair: true }
             }
-            _ => Total { setting, events, some_runs, is_lower_bound, is_in_repair: false },
+            _ => Total { setting, events, some_runs: affected_runs, is_lower_bound, is_in_repair: false },
         }
     }
 
@@ -75,13 +75,14 @@ impl<'a> Total<'a> {
     }
 }
 
-/// Lost writes always get their column. The others get one where a view has the room.
-pub(super) fn add_columns(sheet: &mut Sheet, sweep: &SummaryOfSweep, contents: Contents) {
+/// Adds columns for the harms that occurred. Lost and shadowed writes get one unless the sweep is a script. The others
+/// get one only in the full table, or if the view has room.
+pub(super) fn add_columns(sheet: &mut Sheet, sweep: &SummaryOfSweep, level: Contents) {
     let kinds = [CheckHarmKind::LostWrites].into_iter().chain(CheckHarmKind::others());
     for kind in kinds.filter(|kind| occurs(sweep, *kind)) {
         let column = column(sheet, sweep, kind);
         let is_main = matches!(kind, CheckHarmKind::LostWrites | CheckHarmKind::ShadowedWrites) && !sweep.is_script();
-        if is_main || contents == Contents::All {
+        if is_main || level == Contents::All {
             sheet.columns.push(column);
         } else if let Some(sentence) = sentence(sweep, kind) {
             sheet.rarer.push((column, sentence));
@@ -93,31 +94,31 @@ fn per_run_words(sweep: &SummaryOfSweep) -> &'static str {
     if sweep.settings.iter().any(|setting| setting.runs > 1) { " per run" } else { "" }
 }
 
-/// A share of the acknowledged writes, or a count per run.
+/// Builds the column of a harm, as a fraction of the acknowledged writes or as a count per run.
 fn column(sheet: &Sheet, sweep: &SummaryOfSweep, kind: CheckHarmKind) -> SheetColumn {
-    let declared = kind.declaration();
-    let is_share = declared.among == Among::AcknowledgedWrites;
-    let (adjective, noun) = declared.noun[1].rsplit_once(' ').unwrap_or_default();
-    let unit = if is_share { "" } else { per_run_words(sweep) };
+    let declaration = kind.declaration();
+    let is_fraction = declaration.among == Among::AcknowledgedWrites;
+    let (adjective, noun) = declaration.noun[1].rsplit_once(' ').unwrap_or_default();
+    let unit = if is_fraction { "" } else { per_run_words(sweep) };
     let mut column = SheetColumn { name: vec![adjective.into(), format!("{noun}{unit}")], ..SheetColumn::default() };
-    for metric in [&declared.metric].into_iter().chain(&declared.related) {
+    for metric in [&declaration.metric].into_iter().chain(&declaration.related) {
         column.queries.push(Query { metric: metric.clone(), narrow: Narrow::default() });
     }
 
     for row in &sheet.rows {
-        let Some(number) = row.setting else {
+        let Some(index) = row.setting else {
             column.cells.push(String::new());
             continue;
         };
-        let total = Total::new(sweep, &sweep.settings[number], kind);
-        match headline_harm(sweep, number, CheckHarmKind::LostWrites) {
-            None if is_share => column.cells.push(NO_DATA.into()),
+        let total = Total::new(sweep, &sweep.settings[index], kind);
+        match headline_harm(sweep, index, CheckHarmKind::LostWrites) {
+            None if is_fraction => column.cells.push(NO_DATA.into()),
             _ if total.events == 0 && !total.setting.has_checker() => column.cells.push(NO_DATA.into()),
             _ if total.events == 0 => {
-                let zero = total.setting.with_zero(&declared.metric, Cell::new((0.0, None), Statistic::Pooled));
+                let zero = total.setting.with_zero(&declaration.metric, Cell::new((0.0, None), Statistic::Pooled));
                 column.cells.push(text(&zero, &precise_percent));
             }
-            Some(writes) if is_share => {
+            Some(writes) if is_fraction => {
                 let fraction = total.events as f64 / writes.operations.max(total.events) as f64;
                 column.push_harm(precise_percent(fraction), total.some_runs);
             }
@@ -127,7 +128,8 @@ fn column(sheet: &Sheet, sweep: &SummaryOfSweep, kind: CheckHarmKind) -> SheetCo
     column
 }
 
-/// `Stale reads per run: 12 with R=1, 3 with R=2.`, the most first; `None` if no setting had the harm.
+/// Formats a sentence such as `Stale reads per run: 12 with R=1, 3 with R=2.`, worst setting first. Returns `None` if
+/// no setting had the harm.
 pub(super) fn sentence(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
     if !occurs(sweep, kind) {
         return None;
@@ -137,8 +139,8 @@ pub(super) fn sentence(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<St
     totals.sort_by(|a, b| b.mean().total_cmp(&a.mean()));
 
     let phrases: Vec<_> = totals.iter().map(Total::with_setting).collect();
-    let letters: usize = phrases.iter().take(NAMED_MAX).map(String::len).sum();
-    let named =
-        truncated_list(phrases.iter().map(String::as_str), if letters > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });
-    Some(format!("{}{}: {named}.", capitalize(kind.declaration().noun[1]), per_run_words(sweep)))
+    let length: usize = phrases.iter().take(NAMED_MAX).map(String::len).sum();
+    let listed =
+        truncated_list(phrases.iter().map(String::as_str), if length > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });
+    Some(format!("{}{}: {listed}.", capitalize(kind.declaration().noun[1]), per_run_words(sweep)))
 }

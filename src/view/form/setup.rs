@@ -1,4 +1,4 @@
-//! The lines that say what ran.
+//! Formats the setup of a run or a sweep: cluster, load, seeds, overrides and faults.
 
 use crate::encoding::Named;
 use crate::measure::humanize::pluralize;
@@ -6,18 +6,18 @@ use crate::results::setup::Setup;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 
-/// Further steps are only counted once their sentences have this many letters, which are about two lines.
+/// The maximum length of the step descriptions, about two lines. Further steps are only counted.
 const LETTERS_MAX: usize = 170;
 
 impl SummaryOfRun {
-    /// The description to display, which is empty if overrides may contradict it.
+    /// Returns the description to display, which is empty if overrides may contradict it.
     pub(in crate::view) fn shown_about(&self) -> &str {
         shown_about(&self.about, self.setup.as_ref())
     }
 }
 
 impl SummaryOfSweep {
-    /// The description to display, which is empty if overrides may contradict it.
+    /// Returns the description to display, which is empty if overrides may contradict it.
     pub(in crate::view) fn shown_about(&self) -> &str {
         shown_about(&self.about, self.setup.as_ref())
     }
@@ -27,16 +27,16 @@ fn shown_about<'a>(about: &'a str, setup: Option<&Setup>) -> &'a str {
     if setup.is_some_and(|setup| setup.is_about_outdated) { "" } else { about }
 }
 
-/// The cluster, the load and the seed, and then lines for the overrides and the faults.
+/// Returns a line with the cluster, the load and the seed, followed by lines for the overrides and the faults.
 pub(in crate::view) fn run_lines(run: &SummaryOfRun) -> Vec<String> {
     let size = with_values(&run.setting, format!("seed {}", run.seed));
     lines(run.setup.as_ref(), size, !run.script.is_empty())
 }
 
 pub(in crate::view) fn sweep_lines(sweep: &SummaryOfSweep) -> Vec<String> {
-    let most_runs = sweep.settings.iter().map(|setting| setting.runs).max().unwrap_or(0);
-    let mut seeds = pluralize(most_runs, "seed");
-    if sweep.settings.iter().any(|setting| setting.runs < most_runs) {
+    let max_runs = sweep.settings.iter().map(|setting| setting.runs).max().unwrap_or(0);
+    let mut seeds = pluralize(max_runs, "seed");
+    if sweep.settings.iter().any(|setting| setting.runs < max_runs) {
         seeds.insert_str(0, "up to ");
     }
     let size = match sweep.settings.len() {
@@ -47,7 +47,7 @@ pub(in crate::view) fn sweep_lines(sweep: &SummaryOfSweep) -> Vec<String> {
     lines(sweep.setup.as_ref(), size, sweep.settings.iter().any(|setting| !setting.script.is_empty()))
 }
 
-/// The line has N, R and W already.
+/// Prepends the axis values to `seeds`. N, R and W are skipped, because the line already shows them.
 fn with_values(setting: &Named<String>, seeds: String) -> String {
     let mut phrases = Vec::new();
     for (axis, value) in &setting.0 {
@@ -59,7 +59,8 @@ fn with_values(setting: &Named<String>, seeds: String) -> String {
     phrases.join(", ")
 }
 
-/// The transcript of a short script has its faults already.
+/// Builds the setup lines. The steps are omitted if `has_transcript`, because the transcript of a short script already
+/// shows its faults.
 fn lines(setup: Option<&Setup>, size: String, has_transcript: bool) -> Vec<String> {
     let Some(setup) = setup else { return vec![size] };
     let mut facts = setup.facts.clone();
@@ -78,12 +79,12 @@ fn lines(setup: Option<&Setup>, size: String, has_transcript: bool) -> Vec<Strin
 }
 
 fn steps_line(steps: &[String]) -> String {
-    let mut named = 1;
-    while named < steps.len() && steps[..=named].join("; ").len() <= LETTERS_MAX {
-        named += 1;
+    let mut listed = 1;
+    while listed < steps.len() && steps[..=listed].join("; ").len() <= LETTERS_MAX {
+        listed += 1;
     }
-    match steps.len() - named {
+    match steps.len() - listed {
         0 | 1 => steps.join("; "),
-        more => format!("{}; and {}", steps[..named].join("; "), pluralize(more, "more step")),
+        more => format!("{}; and {}", steps[..listed].join("; "), pluralize(more, "more step")),
     }
 }

@@ -82,7 +82,7 @@ fn bands_table(breakdown: &LatencyBreakdown) -> TailTable {
 
 fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     let mut bands = Vec::from_iter(&breakdown.bands);
-    // The slowest 10 % only stand in for slower bands that lack operations.
+    // The slowest 10 % band is only a substitute for slower bands with too few operations.
     if bands.len() > 2 {
         bands.remove(1);
     }
@@ -118,7 +118,7 @@ fn bands_sheet(breakdown: &LatencyBreakdown, slowest: &LatencyBand) -> Sheet {
     sheet
 }
 
-/// One extreme operation can dominate a mean, so this sentence counts operations instead.
+/// Describes how often each component was the largest. This counts operations, because one outlier can dominate a mean.
 fn largest_components(band: &LatencyBand, noun: &str) -> Option<String> {
     let mut times: Vec<_> = band.components.iter().filter(|time| time.largest_in > 0).collect();
     sort::by_key(&mut times, |time| Reverse(time.largest_in));
@@ -163,7 +163,7 @@ fn settings_table(sweep: &SummaryOfSweep, breakdowns: &[&LatencyBreakdown]) -> T
     table
 }
 
-/// The columns for one band of each setting.
+/// Builds the columns for one band of each setting.
 fn band_columns(bands: &[Option<&LatencyBand>], noun: &str) -> Vec<SheetColumn> {
     let present: Vec<_> = bands.iter().flatten().copied().collect();
     let decimals = decimals(&present);
@@ -206,7 +206,7 @@ fn column(heading: &[&str], cells: Vec<String>) -> SheetColumn {
     SheetColumn { name: heading.iter().map(ToString::to_string).collect(), cells, ..SheetColumn::default() }
 }
 
-/// The decimals that give the smallest total about three digits.
+/// Returns the number of decimals that gives the smallest total about three significant digits.
 fn decimals(bands: &[&LatencyBand]) -> usize {
     match bands.iter().map(|band| band.mean_ms).fold(f64::INFINITY, f64::min) {
         10.0.. => 1,

@@ -5,7 +5,7 @@ use crate::measure::metrics::{OpClass, Stat};
 use crate::results::numbers::Gap;
 use crate::results::outcomes::{ALL_CLIENTS, CLASSES, Outcome, PERCENTILES, Window, find, windows};
 
-/// The percentiles of all clients that, in some setting, the whole run has and a displayed phase lacks.
+/// Returns the all-client percentiles that, in some setting, exist for the whole run but not for a displayed phase.
 pub(super) fn extra_percentiles(table: &[Outcome]) -> Vec<(OpClass, Stat)> {
     let shown = windows(table);
     let phases: Vec<_> =

@@ -1,4 +1,4 @@
-//! The outage of the worst of several faults, which `during` blends with the calm between them.
+//! Reports the outage of the worst of several faults, which `during` dilutes with the fault-free time between them.
 
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
@@ -7,7 +7,7 @@ use crate::measure::metrics::MetricOp;
 use crate::results::outcomes::{ALL_CLIENTS, Outcome, Window, find};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 
-/// The share of a setting's operations that failed during a step.
+/// The fraction of a setting's operations that failed during a step.
 struct Outage<'a> {
     step: &'a str,
     setting: usize,
@@ -27,7 +27,7 @@ pub(super) fn in_run(run: &SummaryOfRun) -> Option<String> {
     Some(format!("{}.", worst.words()))
 }
 
-/// For `only` one setting, or else for the worst.
+/// Describes the worst outage in the setting `only`, or in any setting if that is `None`.
 pub(super) fn in_sweep(sweep: &SummaryOfSweep, only: Option<usize>) -> Option<String> {
     if !sweep.setup.as_ref()?.has_several_faults {
         return None;
@@ -47,12 +47,12 @@ pub(super) fn in_sweep(sweep: &SummaryOfSweep, only: Option<usize>) -> Option<St
     })
 }
 
-/// The worst outage, if it is much worse than `during` as a whole.
+/// Returns the worst outage, if it is much worse than `during` as a whole.
 fn hidden_outage<'a>(outages: Vec<Outage<'a>>, table: &[Outcome]) -> Option<Outage<'a>> {
     let worst = outages.into_iter().max_by(|a, b| a.failed.total_cmp(&b.failed))?;
     let during = find(table, worst.setting, Window::During, ALL_CLIENTS)?;
-    let blended = during.failed as f64 / during.count as f64;
-    (worst.failed > f64::max(0.05, 1.25 * blended)).then_some(worst)
+    let overall_rate = during.failed as f64 / during.count as f64;
+    (worst.failed > f64::max(0.05, 1.25 * overall_rate)).then_some(worst)
 }
 
 impl Outage<'_> {

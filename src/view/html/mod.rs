@@ -1,7 +1,7 @@
 //! A self-contained HTML document, which embeds its data, script and style.
 //!
-//! Data go in as JSON, and the document's own script makes text of them. So nothing that a scenario says can become
-//! markup. The document's policy lets it load nothing.
+//! Data is embedded as JSON, which the document's script renders as text, so nothing in a scenario can become markup.
+//! The content security policy forbids loading any resource.
 
 use serde_json::Value as Json;
 
@@ -19,14 +19,14 @@ pub(super) struct Page<'a> {
     pub style: &'a str,
     /// The markup of the body, in which all text from users must already be escaped.
     pub body: String,
-    /// What the script gets as `DATA`.
+    /// The value that the scripts see as `DATA`.
     pub data: &'a Json,
     /// The page's scripts, in dependency order.
     pub scripts: &'a [&'a str],
 }
 
 impl Page<'_> {
-    /// The whole document.
+    /// Renders the complete document.
     pub fn document(self) -> String {
         let parts = [
             ("title", escaped(self.title)),
@@ -87,8 +87,8 @@ mod tests {
     fn embedded_text_cannot_close_its_element() {
         let text = escape_for_script(&serde_json::json!({ "about": "</script><!-- <script>" }).to_string());
         assert!(!text.contains('<'), "{text}");
-        let back: Json = serde_json::from_str(&text).expect("it is still JSON");
-        assert_eq!(back["about"], "</script><!-- <script>");
+        let parsed: Json = serde_json::from_str(&text).expect("it is still JSON");
+        assert_eq!(parsed["about"], "</script><!-- <script>");
         assert_eq!(escaped("<b title=\"x\">&"), "&lt;b title=&quot;x&quot;&gt;&amp;");
     }
 }

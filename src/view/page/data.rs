@@ -16,10 +16,10 @@ use crate::view::form::tail::TailTable;
 use crate::view::form::{self, Contents, Sheet};
 use crate::view::{ONE_WORKER, assumed_delays, replicas};
 
-/// The data of a page.
+/// Builds the JSON data of a page.
 ///
 /// # Errors
-/// A file lacks something that the page needs.
+/// Fails if a result file lacks something that the page needs.
 pub(super) fn page_data(results: &Results) -> Result<Json, StoredError> {
     match results {
         Results::Run(run) => Ok(of_run(run)),
@@ -48,7 +48,8 @@ fn of_run(run: &RunFiles) -> Json {
     })
 }
 
-/// The commands that repeat the first violating runs. A page is the same wherever its results lie, so they name no path.
+/// Returns the commands that reproduce the first violating runs. They contain no path, so that the page does not depend
+/// on where the results are stored.
 fn repeats(sweep: &SweepFiles) -> Vec<String> {
     let setting = |number| (sweep.values.settings.len() > 1).then_some(number);
     let runs = sweep.values.violating_runs.iter().take(3);
@@ -79,7 +80,7 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     });
     // These large values are assigned separately, because `json!` would copy them.
     data["summary"] = shown.encode();
-    // The page has those of them that it shows, in words.
+    // The page already has the formatted tables for the parts of these that it shows.
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
     data["summary"].as_object_mut().map(|summary| summary.shift_remove("tail"));
     data["tail"] = tail_tables(form::tail::sweep_tables(&shown));
@@ -87,7 +88,8 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     Ok(data)
 }
 
-/// Of a choice, what the clients of its first setting saw. Cases have a table of their own.
+/// Builds the table of client outcomes. For `choose`, it covers the top-ranked setting. Returns `None` for a sweep with
+/// cases, which have their own table.
 fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Sheet> {
     let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
     if sweep.has_cases() {
@@ -132,7 +134,7 @@ fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Ca
     json!({ "warnings": warnings, "weakening": weakening, "informing": informing })
 }
 
-/// The table of cases as the terminal words it, plus the full table if the short one leaves rows out.
+/// Encodes the table of cases as the terminal shows it, plus the full table if the short one omits rows.
 fn cases(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Json> {
     let sheet = |selection| CaseSheet::from_sweep(sweep, selection, usize::MAX);
     let chosen = if is_choice { sheet(Selection::WorstOfTheAnswer) } else { None };
@@ -143,7 +145,7 @@ fn cases(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Json> {
     }))
 }
 
-/// A table as header and rows. Cells stay texts, so that what a reader sees is what the file says.
+/// Encodes a table as header and rows. Cells stay strings, so that the page shows exactly what the file contains.
 fn rows(path: &Path, table: &Table) -> Result<Json, StoredError> {
     if !table.has("setting") {
         return Err(Cause::NoColumn("setting").at_line(path, 1));

@@ -23,27 +23,27 @@ const SCRIPTS: [&str; 5] = [
     include_str!("page.js"),
 ];
 
-/// The width of a drawing for a phone, in pixels.
+/// The width of a drawing on a phone, in pixels.
 const PHONE: f64 = 420.0;
 
-/// The page of one run or one sweep, with its figures.
+/// Renders the HTML report of a run or a sweep, with its figures.
 ///
 /// # Errors
-/// A result file is malformed. The message gives the file, the line and the problem.
+/// Fails if a result file is malformed. The message gives the file, the line and the problem.
 pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
     page_beside(results, figures, None)
 }
 
-/// The HTML report of results, with a link to the run's playback page if there is one.
+/// Renders the HTML report, with a link to the run's playback page if there is one.
 ///
 /// # Errors
-/// As [`page`].
+/// See [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
     Ok(page_of(results, &[], &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), &[], playback)?)
 }
 
-/// The HTML report of results, with drawings of any kind and an optional link to the playback page. If any figures are
-/// `leading`, the others are collapsed.
+/// Renders the HTML report with drawings of any kind and an optional link to the playback page. If there are `leading`
+/// figures, the others are collapsed.
 pub(crate) fn page_of(
     results: &Results,
     leading: &[Drawing],
@@ -58,28 +58,28 @@ pub(crate) fn page_of(
     data["omissions"] = results
         .omissions()
         .into_iter()
-        .chain(left_out.iter().map(|why| format!("{why}.")))
-        .reduce(|all, next| format!("{all} {next}"))
+        .chain(left_out.iter().map(|reason| format!("{reason}.")))
+        .reduce(|text, next| format!("{text} {next}"))
         .into();
     data["playback"] = playback.into();
     let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
-    let [mut all, others] = [leading, figures].map(|some| some.iter().map(chart).collect::<String>());
-    all += &if leading.is_empty() || figures.is_empty() {
+    let [mut figures_html, others] = [leading, figures].map(|drawings| drawings.iter().map(chart).collect::<String>());
+    figures_html += &if leading.is_empty() || figures.is_empty() {
         others
     } else {
         format!("<details id=\"more-figures\"><summary>More figures</summary>\n{others}</details>\n")
     };
     data["figures_lead"] = (!leading.is_empty()).into();
-    let body = fill_template(BODY, &[("marks", marks()), ("figures", all)]);
+    let body = fill_template(BODY, &[("marks", marks()), ("figures", figures_html)]);
     Ok(Page { title: &title, style: STYLE, body, data: &data, scripts: &SCRIPTS }.document())
 }
 
-/// The HTML of a figure with its title and notes.
+/// Renders a figure as HTML, with its title and notes.
 fn chart(figure: &Drawing) -> String {
     let caption = figure.caption();
     let class = if matches!(figure, Drawing::Chart(_)) { "chart" } else { "chart scorecard" };
     let [name, title, about] = [caption.name, caption.title, caption.subtitle].map(escaped);
-    // The answer's table must be whole on a phone, where the wide one would scroll.
+    // The scorecard must be fully visible on a phone, where the wide version would scroll.
     let narrow = if caption.name == "scorecard" {
         Some(format!("<div class=\"narrow\">{}</div>\n", figure.svg_element_with_width(PHONE)))
     } else {

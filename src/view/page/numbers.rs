@@ -1,4 +1,4 @@
-//! The cells of the report's tables. Its script lays them out, and chooses no statistic.
+//! Computes the table cells of the HTML report. The page's script only lays them out, and never chooses a statistic.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use crate::view::percentile::{Percentile, WITH_FAILURES};
 
 const DIGITS: [&str; 3] = ["50", "99", "999"];
 
-/// Adds the cells of the results to the data of their page.
+/// Adds the cells of `results` to the page data.
 pub(super) fn add(data: &mut Json, results: &Results) {
     let numbers = Numbers::new(results.into());
     let columns = match results {
@@ -40,27 +40,27 @@ pub(super) fn add(data: &mut Json, results: &Results) {
         .collect();
 }
 
-/// A plain value is a list with the ends of its interval, since a large sweep has very many.
+/// Encodes a cell as JSON. A plain value is just an array with its interval, because a large sweep has very many.
 fn encoded(cell: &Cell, unit: Unit) -> Json {
-    let number = &|value| with_unit(value, unit);
-    let ends = cell.estimate().and_then(|(_, ends)| ends);
-    let remarks = remarks(cell, number);
-    match (cell.value, ends) {
+    let format_number = &|value| with_unit(value, unit);
+    let interval = cell.estimate().and_then(|(_, interval)| interval);
+    let remarks = remarks(cell, format_number);
+    match (cell.value, interval) {
         (Err(Gap::NoData), _) => Json::Null,
         (Ok(value), None) if remarks.is_empty() && cell.zero().is_none() => json!([value]),
         (Ok(value), Some((low, high))) if remarks.is_empty() && cell.zero().is_none() => json!([value, low, high]),
         _ => json!({
             "value": cell.size(),
             "is_beyond": cell.size() == Some(f64::INFINITY),
-            "ends": ends,
-            "text": (cell.value.is_err() || cell.zero().is_some()).then(|| text(cell, number)),
+            "ends": interval,
+            "text": (cell.value.is_err() || cell.zero().is_some()).then(|| text(cell, format_number)),
             "is_guaranteed": cell.zero() == Some(Zero::Guaranteed),
             "remarks": remarks,
         }),
     }
 }
 
-/// The cells of a number, and what its label must add unless they are pooled.
+/// Encodes the cells of one metric, with the suffix that its label needs unless they are pooled.
 fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
     let statistic = match cells.iter().map(|cell| cell.statistic).max() {
         _ if !files.has_seeds() => "",
@@ -75,8 +75,9 @@ fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
 }
 
 fn asked(column: &Column, files: Files<'_>) -> Json {
-    let cell =
-        |at: usize| if let Files::Sweep(sweep) = files { sweep.values.cell(column, at) } else { column.cell(at) };
+    let cell = |setting: usize| {
+        if let Files::Sweep(sweep) = files { sweep.values.cell(column, setting) } else { column.cell(setting) }
+    };
     let metric = column.query().map(|query| query.metric);
     let mut json = entry(
         &(0..column.cells.len()).map(cell).collect::<Vec<_>>(),
@@ -88,7 +89,7 @@ fn asked(column: &Column, files: Files<'_>) -> Json {
     json
 }
 
-/// The latencies in each window. The files count a failure with the time that it took.
+/// Encodes the latencies of each window. The result files count a failed operation with the time that it took.
 fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
     if !numbers.files.has_failures() {
         return Map::new();
@@ -96,11 +97,11 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
     let classes = OpClass::ALL.iter();
     let metrics: Vec<_> = classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency_metric(*stat))).collect();
     let windows = ["all"].into_iter().chain(run.values.windows.names());
-    let all: Vec<_> = windows
+    let queries: Vec<_> = windows
         .flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window))))
         .collect();
-    numbers.prepare(all.iter().map(|(_, query)| query.clone()));
-    let cells = all.iter().map(|(window, query)| (window, query, numbers.cell(query, 0)));
+    numbers.prepare(queries.iter().map(|(_, query)| query.clone()));
+    let cells = queries.iter().map(|(window, query)| (window, query, numbers.cell(query, 0)));
     let cells = cells.filter(|(.., cell)| cell.size().is_some());
     cells
         .map(|(window, query, cell)| {
@@ -109,15 +110,15 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
         .collect()
 }
 
-/// The labels and columns of a run's percentiles: of successes, and then with failures if there were any.
+/// Returns the labels and columns of a run's percentiles: for successes, and also with failures if there were any.
 fn percentiles_of_run(run: &RunFiles, op: &str) -> Json {
-    let [of_successes, with_failures] = [false, true]
+    let [successes_only, with_failures] = [false, true]
         .map(|has_failures| DIGITS.map(|digits| Percentile { op, digits, has_failures, is_median_of_runs: false }));
     let metrics = &run.values.metrics;
     let have_all_succeeded = metrics.get(&format!("{op}.success")).and_then(|rate| rate.number()) == Some(1.0);
-    let are_successes_stored = metrics.get(&column_of_run(of_successes[0])).is_some();
+    let are_successes_stored = metrics.get(&column_of_run(successes_only[0])).is_some();
 
-    let mut percentiles = Vec::from(of_successes);
+    let mut percentiles = Vec::from(successes_only);
     if !have_all_succeeded || !are_successes_stored {
         percentiles.extend(with_failures);
     }
@@ -141,7 +142,7 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
     let shown = shown_queries(sweep, &names);
     let differences = numbers.differences();
     numbers.prepare(shown.iter().cloned());
-    let mut all = Map::new();
+    let mut entries = Map::new();
     for name in &names {
         let query = shown.iter().find(|query| query.metric.column() == *name);
         let cells = match query {
@@ -150,11 +151,11 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
         };
         let mut json = entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
         json["paired"] = json!(differences.agreeing(name, &cells));
-        all.insert(name.clone(), json);
+        entries.insert(name.clone(), json);
     }
-    all.extend(harm_entries(sweep, numbers));
+    entries.extend(harm_entries(sweep, numbers));
 
-    let mut windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|at| numbers.windows(at))));
+    let mut windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|index| numbers.windows(index))));
     windows.retain(|window| window == "all" || has_latencies(numbers, window));
     for (op, digits) in OPERATIONS.into_iter().flat_map(|op| DIGITS.map(|digits| (op, digits))) {
         let name = format!("{op}.latency.p{digits}_ms");
@@ -172,21 +173,21 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
             let cells = numbers.column(&kind.column(), window);
             let mut json = entry(&cells, Unit::Ms, files);
             json["label"] = format!("{op} {}", kind.label("")).into();
-            // Files pair the latencies of whole runs, and of all their operations.
+            // The result files have paired differences only for latencies of whole runs, over all operations.
             let is_paired = window == "all" && (with_failures || !files.has_failures());
             json["paired"] = json!(if is_paired { differences.agreeing(&name, &cells) } else { Vec::new() });
-            all.insert(key, json);
+            entries.insert(key, json);
         }
     }
 
-    all.extend(worst_success_rates(numbers, settings.len()));
+    entries.extend(worst_success_rates(numbers, settings.len()));
     data["counts"] = json!(numbers.totals(|name| {
         name.starts_with("lost.") && name != "lost.fraction" || name.starts_with("ops.failures.") || name == "ops.count"
     }));
-    data["numbers"] = all.into();
+    data["numbers"] = entries.into();
     data["metrics"] = json!(names);
     data["latency_windows"] = json!(windows);
-    data["has_faults"] = (0..settings.len()).any(|at| numbers.windows(at).any(|name| name == "during")).into();
+    data["has_faults"] = (0..settings.len()).any(|index| numbers.windows(index).any(|name| name == "during")).into();
 }
 
 fn has_values(numbers: &Numbers, column: &str, window: &str) -> bool {
@@ -197,7 +198,7 @@ fn has_latencies(numbers: &Numbers, window: &str) -> bool {
     OPERATIONS.into_iter().any(|op| has_values(numbers, &format!("{op}.latency.p50_ms"), window))
 }
 
-/// The pooled share of each harm, under its key and under the name of its metric.
+/// Returns the pooled rate of each harm, under both its key and the name of its metric.
 fn harm_entries(sweep: &SweepFiles, numbers: &Numbers) -> Vec<(String, Json)> {
     let settings = &sweep.values.settings;
     let mut entries = Vec::new();
@@ -215,26 +216,28 @@ fn harm_entries(sweep: &SweepFiles, numbers: &Numbers) -> Vec<(String, Json)> {
     entries
 }
 
-/// The numbers that screens and figures have too. Other metrics are shown with the medians of the files.
+/// Returns the queries that the terminal and the figures also show. Other metrics use the medians in the result files.
 fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
     let rates = OpClass::ALL.iter().map(|class| class.success_metric());
     let shown = sweep.values.columns.iter().filter_map(Column::query).map(|query| query.metric);
     let criteria =
         sweep.values.frontier.iter().flat_map(|frontier| &frontier.of).filter_map(|name| Metric::from_column(name));
-    let all = rates
+    let metrics = rates
         .chain(shown.filter(|metric| !metric.is_pooled_percentile()))
         .chain(criteria.filter(|metric| metric.quantile().is_none()));
-    all.filter(|metric| names.contains(&metric.column())).map(|metric| in_window(metric, "all")).collect()
+    metrics.filter(|metric| names.contains(&metric.column())).map(|metric| in_window(metric, "all")).collect()
 }
 
-/// For each kind of operation, its success rate in the worst window of each setting.
+/// Returns the success rate of each operation class in the worst window of each setting.
 fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item = (String, Json)> {
     numbers.prepare_success_rates();
     OpClass::ALL.iter().map(move |class| {
-        let all: Vec<_> = (0..settings).map(|at| numbers.worst_window(&class.success_metric(), at)).collect();
-        let cells = all.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
+        let worst_windows: Vec<_> =
+            (0..settings).map(|setting| numbers.worst_window(&class.success_metric(), setting)).collect();
+        let cells =
+            worst_windows.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
         let mut json = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
-        json["windows"] = all.iter().map(|worst| worst.map(|(window, _)| window)).collect();
+        json["windows"] = worst_windows.iter().map(|worst| worst.map(|(window, _)| window)).collect();
         (format!("worst.{}", class.as_str()), json)
     })
 }

@@ -24,10 +24,10 @@ use dynamo_sim_data::column_encoding::ColumnEncoding::{Delta, Plain, Signed, Sig
 use dynamo_sim_data::column_encoding::{VersionNumbers, encode_lists, encode_strings, encode_table};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// In runs with more messages than this, times are cut to whole microseconds, which halves their encoded size.
+/// In runs with more messages than this, times are truncated to microseconds, which halves their encoded size.
 const EXACT_TIMES_MESSAGES_MAX: usize = 50_000;
 
-/// The numbering of lanes, keys, versions and ticks that all tables of one run share.
+/// Encodes one run. Holds the numbering of lanes, keys, versions and ticks that all its tables share.
 pub(super) struct Numbers<'a> {
     pub config: &'a RunConfig,
     pub recording: &'a Recording,
@@ -36,7 +36,7 @@ pub(super) struct Numbers<'a> {
     /// The length of a tick in nanoseconds.
     tick: u64,
     pub keys: BTreeMap<KeyId, i64>,
-    /// Indices into the versions of the recording, key by key.
+    /// Indices into the recording's versions, sorted by key.
     pub made: Vec<usize>,
     versions: VersionNumbers,
     pub actors: BTreeMap<ActorId, i64>,
@@ -45,24 +45,24 @@ pub(super) struct Numbers<'a> {
 impl<'a> Numbers<'a> {
     pub fn new(config: &'a RunConfig, recording: &'a Recording) -> Numbers<'a> {
         let mut keys: BTreeMap<KeyId, i64> = BTreeMap::new();
-        let named = recording
+        let used_keys = recording
             .operations
             .iter()
             .map(|operation| operation.key)
             .chain(recording.versions.iter().map(|version| version.key));
-        keys.extend(named.chain(recording.stored.iter().map(|stored| stored.key)).map(|key| (key, 0)));
+        keys.extend(used_keys.chain(recording.stored.iter().map(|stored| stored.key)).map(|key| (key, 0)));
         for (number, (_, key)) in keys.iter_mut().enumerate() {
             *key = number as i64;
         }
-        let mut made: Vec<usize> = (0..recording.versions.len()).collect();
-        sort::by_key(&mut made, |at| recording.versions[*at].key);
+        let mut version_order: Vec<usize> = (0..recording.versions.len()).collect();
+        sort::by_key(&mut version_order, |index| recording.versions[*index].key);
         let mut versions = VersionNumbers::default();
-        for (at, number) in made.iter().zip(0..) {
-            versions.insert(recording.versions[*at].key, &recording.versions[*at].version, number);
+        for (index, number) in version_order.iter().zip(0..) {
+            versions.insert(recording.versions[*index].key, &recording.versions[*index].version, number);
         }
-        let dots = recording.versions.iter().flat_map(|made| {
-            let entries = made.version.clock().entries().iter().chain(made.version.evicted());
-            entries.map(|entry| entry.actor).chain([made.version.dot().actor])
+        let dots = recording.versions.iter().flat_map(|created| {
+            let entries = created.version.clock().entries().iter().chain(created.version.evicted());
+            entries.map(|entry| entry.actor).chain([created.version.dot().actor])
         });
         let mut actors: BTreeMap<ActorId, i64> = dots.map(|actor| (actor, 0)).collect();
         for (number, (_, actor)) in actors.iter_mut().enumerate() {
@@ -76,7 +76,7 @@ impl<'a> Numbers<'a> {
             config,
             recording,
             keys,
-            made,
+            made: version_order,
             actors,
         }
     }
@@ -87,23 +87,23 @@ impl<'a> Numbers<'a> {
         (time.0 / self.tick) as i64
     }
 
-    /// The duration in ticks plus 1, or 0 if there is no end.
+    /// Returns the duration in ticks plus 1, or 0 if there is no end.
     pub fn duration_plus_one(&self, from: SimTime, to: Option<SimTime>) -> i64 {
         to.map_or(0, |to| self.at(to) - self.at(from) + 1)
     }
 
-    /// The lane of a node plus 1, or 0 for no node.
+    /// Returns the lane of a node plus 1, or 0 for no node.
     pub fn node(&self, node: Option<NodeId>) -> i64 {
         node.map_or(0, |node| self.lanes.node(node) + 1)
     }
 
-    /// The number of a key on the page.
+    /// Returns the number of a key on the page.
     pub fn key(&self, key: KeyId) -> Option<i64> {
         self.keys.get(&key).copied()
     }
 
-    /// Everything that the page is made from.
-    pub fn data(&self, kept: &MessageSelection) -> Json {
+    /// Encodes the whole run, with only the selected messages.
+    pub fn data(&self, selection: &MessageSelection) -> Json {
         let versioning = &self.config.node.versioning;
         let scheme = match versioning.scheme {
             Scheme::VectorClock { .. } => "vector",
@@ -113,13 +113,13 @@ impl<'a> Numbers<'a> {
         };
         json!({
             "tick_ns": self.tick, "end": self.at(self.recording.end), "scheme": scheme,
-            "total": self.recording.messages.len(), "left_out": kept.left_out, "lanes": self.lanes.described(),
+            "total": self.recording.messages.len(), "left_out": selection.left_out, "lanes": self.lanes.described(),
             "legs": Leg::ALL.map(|leg| json!([leg.name().replace('_', " "), class(leg)])),
             "roles": Role::ALL.map(|role| json!([role.words(), role.stands_alone()])),
             "actors": self.actors.keys().map(|actor| self.names.actor(*actor)).collect::<Vec<_>>(),
             "keys": encode_strings(self.keys.keys().map(|key| self.names.key(*key))),
             "steps": (0..self.config.steps.len() as u32).map(|step| self.names.step(step)).collect::<Vec<_>>(),
-            "messages": self.messages(&kept.messages), "operations": self.operations(),
+            "messages": self.messages(&selection.messages), "operations": self.operations(),
             "versions": self.versions_made(), "stored": self.stored(), "hints": self.hints(), "lists": self.lists(),
             "finds": self.finds(), "suspicions": self.suspicions(), "spans": self.spans(),
             "overview": overview(self.recording), "tokens": self.tokens(),
@@ -129,16 +129,19 @@ impl<'a> Numbers<'a> {
     fn messages(&self, kept: &[usize]) -> Json {
         let Recording { messages, operations, .. } = self.recording;
         let shown: Vec<_> = kept.iter().map(|index| &messages[*index]).collect();
-        let mut begun = 0;
+        let mut started_count = 0;
         let rows = shown.iter().map(|message| {
-            while operations.get(begun).is_some_and(|operation| self.at(operation.begins) <= self.at(message.sent)) {
-                begun += 1;
+            while operations
+                .get(started_count)
+                .is_some_and(|operation| self.at(operation.begins) <= self.at(message.sent))
+            {
+                started_count += 1;
             }
             // The operation is encoded as a distance from the latest operation, since most messages belong to a recent
             // one.
-            let operation = message.operation.map_or(0, |of| {
-                let back = begun as i64 - 1 - i64::from(of);
-                1 + if back < 0 { -2 * back - 1 } else { 2 * back }
+            let operation = message.operation.map_or(0, |operation_index| {
+                let distance = started_count as i64 - 1 - i64::from(operation_index);
+                1 + if distance < 0 { -2 * distance - 1 } else { 2 * distance }
             });
             let key = if message.operation.is_none() { message.key } else { None };
             [
@@ -169,9 +172,11 @@ impl<'a> Numbers<'a> {
             let roles = shown.iter().map(|message| [message.role.map_or(0, |role| role as i64 + 1)]);
             json["role"] = encode_table([("role", Plain)], roles)["role"].take();
         }
-        let abouts: Vec<_> = operations.iter().map(|operation| self.reference_version(operation)).collect();
-        json["carries"] =
-            encode_lists(Signed, shown.iter().map(|message| self.carried_version_offsets(message, &abouts)));
+        let reference_versions: Vec<_> = operations.iter().map(|operation| self.reference_version(operation)).collect();
+        json["carries"] = encode_lists(
+            Signed,
+            shown.iter().map(|message| self.carried_version_offsets(message, &reference_versions)),
+        );
         let mut kept_indices = vec![None; messages.len()];
         for (original, index) in kept.iter().zip(0..) {
             kept_indices[*original] = Some(index);
@@ -181,21 +186,25 @@ impl<'a> Numbers<'a> {
         json
     }
 
-    /// The versions in a message, as offsets from its operation's reference version, which most messages carry.
-    fn carried_version_offsets(&self, message: &Message, abouts: &[i64]) -> Vec<i64> {
+    /// Returns the versions in a message as offsets from its operation's reference version, which most messages carry.
+    fn carried_version_offsets(&self, message: &Message, reference_versions: &[i64]) -> Vec<i64> {
         let Some(key) = message.key else { return Vec::new() };
-        self.versions.relative_to(message.operation.map_or(0, |at| abouts[at as usize]), key, &message.carries)
+        self.versions.relative_to(
+            message.operation.map_or(0, |index| reference_versions[index as usize]),
+            key,
+            &message.carries,
+        )
     }
 
-    /// The version that an operation wrote, or else the first that it read, or else the first of its key.
+    /// Returns the version that an operation wrote, or else the first that it read, or else the first of its key.
     fn reference_version(&self, operation: &Operation) -> i64 {
         let Operation { key, written, read, .. } = operation;
-        let about = written.iter().chain(read.iter()).find_map(|version| self.versions.get(*key, version));
-        about.unwrap_or_else(|| self.first_version_of(*key))
+        let reference = written.iter().chain(read.iter()).find_map(|version| self.versions.get(*key, version));
+        reference.unwrap_or_else(|| self.first_version_of(*key))
     }
 
     fn first_version_of(&self, key: KeyId) -> i64 {
-        self.made.partition_point(|at| self.recording.versions[*at].key < key) as i64
+        self.made.partition_point(|index| self.recording.versions[*index].key < key) as i64
     }
 
     fn operations(&self) -> Json {
@@ -220,7 +229,7 @@ impl<'a> Numbers<'a> {
                 written
                     .as_ref()
                     .and_then(|version| self.versions.get(*key, version))
-                    .map_or(0, |at| 1 + at - self.first_version_of(*key)),
+                    .map_or(0, |number| 1 + number - self.first_version_of(*key)),
             ]
         });
         let columns = [
@@ -273,7 +282,7 @@ impl<'a> Numbers<'a> {
             self.recording.hints.iter().filter(|hint| self.keys.contains_key(&hint.key)).collect();
         sort::by_key(&mut hints, |hint| (hint.key, hint.at));
         let rows = hints.iter().map(|hint| {
-            let end = match hint.ends.map(|(_, how)| how) {
+            let end = match hint.ends.map(|(_, end_kind)| end_kind) {
                 None => 0,
                 Some(HintEnd::Delivered) => 1,
                 Some(HintEnd::Replaced) => 2,
@@ -304,11 +313,11 @@ impl<'a> Numbers<'a> {
     }
 
     fn lists(&self) -> Json {
-        let mut all: Vec<_> = self.recording.lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
-        sort::by_key(&mut all, |list| (list.key, list.at));
-        let rows = all.iter().map(|list| [self.keys[&list.key], self.at(list.at), i64::from(list.owners)]);
+        let mut lists: Vec<_> = self.recording.lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
+        sort::by_key(&mut lists, |list| (list.key, list.at));
+        let rows = lists.iter().map(|list| [self.keys[&list.key], self.at(list.at), i64::from(list.owners)]);
         let mut json = encode_table([("key", Delta), ("at", SignedDelta), ("owners", Plain)], rows);
-        let nodes = all.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
+        let nodes = lists.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
         json["nodes"] = encode_lists(Plain, nodes);
         json
     }
@@ -329,18 +338,18 @@ impl<'a> Numbers<'a> {
 
     fn suspicions(&self) -> Json {
         let rows = self.recording.spans.iter().filter_map(|span| match span.what {
-            SpanKind::Suspects(who, whom) => Some([
+            SpanKind::Suspects(observer, suspect) => Some([
                 self.at(span.from),
                 self.duration_plus_one(span.from, Some(span.to)),
-                self.lanes.node(who),
-                self.lanes.node(whom),
+                self.lanes.node(observer),
+                self.lanes.node(suspect),
             ]),
             _ => None,
         });
         encode_table([("at", SignedDelta), ("lasts", Plain), ("who", Plain), ("whom", Plain)], rows)
     }
 
-    /// The time spans of faults, and of crashed or paused nodes.
+    /// Encodes the time spans of faults, and of crashed or paused nodes.
     fn spans(&self) -> Json {
         let span_json = |span: &crate::trace::recording::StateSpan| {
             let (from, to) = (self.at(span.from), self.at(span.to));
@@ -351,7 +360,7 @@ impl<'a> Numbers<'a> {
                 SpanKind::Fault(step) => {
                     let action = &self.config.steps.get(step as usize)?.action;
                     let sides = match action {
-                        // Sides are shown only for a single cut, since several simultaneous cuts have no clear sides.
+                        // Sides are shown only for a single partition, since simultaneous ones have no clear sides.
                         Action::Fault(Fault::Cut(cuts)) if cuts.len() == 1 => Some(self.lanes.cut(&cuts[0])),
                         _ => None,
                     };
@@ -365,13 +374,14 @@ impl<'a> Numbers<'a> {
     }
 }
 
-/// The distance, in kept messages, back to the message that caused this one; 0 if there is no cause or it was left out.
-fn cause(kept_indices: &[Option<u32>], at: usize, message: &Message) -> i64 {
+/// Returns the distance, in kept messages, back to the message that caused this one, or 0 if there is no cause or it
+/// was omitted.
+fn cause(kept_indices: &[Option<u32>], index: usize, message: &Message) -> i64 {
     let cause = message.cause.and_then(|cause| *kept_indices.get(cause as usize)?);
-    cause.zip(kept_indices[at]).map_or(0, |(cause, at)| i64::from(at) - i64::from(cause))
+    cause.zip(kept_indices[index]).map_or(0, |(cause, index)| i64::from(index) - i64::from(cause))
 }
 
-/// The class that selects the colour of a message type.
+/// Returns the class that selects the colour of a message type.
 const fn class(leg: Leg) -> &'static str {
     match leg {
         Leg::ClientRequest | Leg::ClientResponse | Leg::Forward => "client",
@@ -385,7 +395,7 @@ const fn class(leg: Leg) -> &'static str {
     }
 }
 
-/// The code of a message's end. Codes from 4 on mean that the message [is lost](MessageEnd::is_lost).
+/// Returns the code for how a message ended. Codes from 4 up mean that the message [is lost](MessageEnd::is_lost).
 const fn fate(end: MessageEnd) -> i64 {
     match end {
         MessageEnd::UnderWay => 0,

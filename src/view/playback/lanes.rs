@@ -1,5 +1,5 @@
-//! Orders the lanes of a run from top to bottom: clients lie near their coordinators, and each side of a cut stays
-//! together.
+//! Orders the lanes of a run from top to bottom, so that clients are near their coordinators and each side of a network
+//! partition stays together.
 
 use std::collections::BTreeMap;
 
@@ -31,19 +31,25 @@ pub(super) struct Lanes<'a> {
     lane_by_owner: BTreeMap<LaneOwner, i64>,
     /// The lane of each node, cached because every message needs two look-ups.
     of_nodes: Vec<i64>,
+    /// Whether each session has its own lane.
     apart: bool,
 }
 
 impl<'a> Lanes<'a> {
     pub fn new(config: &'a RunConfig, operations: &[Operation]) -> Lanes<'a> {
         let sessions: u32 = config.groups.iter().map(|group| group.sessions).sum();
-        let apart = sessions <= SESSION_LANES_MAX && !config.groups.iter().any(shares_a_lane);
-        let mut lanes =
-            Lanes { config, order: Vec::new(), lane_by_owner: BTreeMap::new(), of_nodes: Vec::new(), apart };
+        let has_session_lanes = sessions <= SESSION_LANES_MAX && !config.groups.iter().any(shares_a_lane);
+        let mut lanes = Lanes {
+            config,
+            order: Vec::new(),
+            lane_by_owner: BTreeMap::new(),
+            of_nodes: Vec::new(),
+            apart: has_session_lanes,
+        };
 
         let mut nodes: Vec<NodeId> = (0..config.node_names.len() as u32).map(NodeId).collect();
         let sides = first_cut(config).map(|cut| lanes.sides(cut)).unwrap_or_default();
-        // Nodes on neither side of the cut go between the first side and the others.
+        // Nodes on neither side of the partition go between the first side and the others.
         let side = |node: NodeId| match sides.iter().position(|side| side.contains(&LaneOwner::Node(node))) {
             Some(0) => 0,
             Some(side) => side + 1,
@@ -55,16 +61,16 @@ impl<'a> Lanes<'a> {
             positions[node.index()] = position;
         }
 
-        let mut served: BTreeMap<LaneOwner, BTreeMap<usize, usize>> = BTreeMap::new();
+        let mut request_counts: BTreeMap<LaneOwner, BTreeMap<usize, usize>> = BTreeMap::new();
         for operation in operations {
-            let by = operation.coordinator.and_then(|by| positions.get(by.index()).copied());
-            let counts = served.entry(lanes.clients(operation.group, operation.session)).or_default();
-            if let Some(by) = by {
-                *counts.entry(by).or_default() += 1;
+            let coordinator_position = operation.coordinator.and_then(|node| positions.get(node.index()).copied());
+            let counts = request_counts.entry(lanes.clients(operation.group, operation.session)).or_default();
+            if let Some(coordinator_position) = coordinator_position {
+                *counts.entry(coordinator_position).or_default() += 1;
             }
         }
         let mut clients: Vec<(usize, LaneOwner)> =
-            served.iter().map(|(who, counts)| (usual_coordinator(counts), *who)).collect();
+            request_counts.iter().map(|(owner, counts)| (usual_coordinator(counts), *owner)).collect();
         sort::ascending(&mut clients);
         // Lanes of several sessions go above all nodes, as do clients whose coordinator is in the upper half.
         let mut above = Vec::new();
@@ -78,7 +84,8 @@ impl<'a> Lanes<'a> {
         }
 
         lanes.order = above.into_iter().chain(nodes.into_iter().map(LaneOwner::Node)).chain(below).collect();
-        lanes.lane_by_owner = lanes.order.iter().enumerate().map(|(position, who)| (*who, position as i64)).collect();
+        lanes.lane_by_owner =
+            lanes.order.iter().enumerate().map(|(position, owner)| (*owner, position as i64)).collect();
         lanes.of_nodes =
             (0..positions.len() as u32).map(|node| lanes.lane_by_owner[&LaneOwner::Node(NodeId(node))]).collect();
         lanes
@@ -86,13 +93,13 @@ impl<'a> Lanes<'a> {
 
     fn clients(&self, group: GroupId, session: SessionId) -> LaneOwner {
         match self.config.groups.get(group.index()) {
-            Some(of) if !self.apart => LaneOwner::Clients(group, of.first_session),
+            Some(config) if !self.apart => LaneOwner::Clients(group, config.first_session),
             _ => LaneOwner::Clients(group, session),
         }
     }
 
-    fn count(&self, who: LaneOwner) -> u32 {
-        match who {
+    fn count(&self, owner: LaneOwner) -> u32 {
+        match owner {
             LaneOwner::Clients(group, _) if !self.apart => {
                 self.config.groups.get(group.index()).map_or(1, |group| group.sessions)
             }
@@ -100,16 +107,18 @@ impl<'a> Lanes<'a> {
         }
     }
 
-    /// The lane of a node. A coordinator that is embedded in clients is on the lane of those clients.
+    /// Returns the lane of a node. A coordinator that is embedded in clients is on the lane of those clients.
     pub fn node(&self, node: NodeId) -> i64 {
-        let Some(hidden) = node.index().checked_sub(self.config.node_names.len()) else {
+        let Some(embedded_index) = node.index().checked_sub(self.config.node_names.len()) else {
             return self.of_nodes[node.index()];
         };
-        let carries = |(_, routing): &(usize, &Routing)| matches!(routing, Routing::ClientDriven { .. });
+        let embeds_coordinator = |(_, routing): &(usize, &Routing)| matches!(routing, Routing::ClientDriven { .. });
         let routings = self.config.groups.iter().map(|group| &group.routing).enumerate();
-        let group = routings.filter(carries).nth(hidden).map(|(group, _)| GroupId(group as u16));
+        let group = routings.filter(embeds_coordinator).nth(embedded_index).map(|(group, _)| GroupId(group as u16));
         let lane = group.and_then(|group| {
-            self.order.iter().position(|who| matches!(who, LaneOwner::Clients(of, _) if *of == group))
+            self.order
+                .iter()
+                .position(|owner| matches!(owner, LaneOwner::Clients(lane_group, _) if *lane_group == group))
         });
         lane.unwrap_or(0) as i64
     }
@@ -117,23 +126,23 @@ impl<'a> Lanes<'a> {
     pub fn session(&self, session: SessionId) -> i64 {
         let groups = &self.config.groups;
         let group = groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
-        let after = groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
-        let group = if group < groups.len() { group } else { groups.len() + (session.0 - after) as usize };
-        let who = self.clients(GroupId(group as u16), session);
-        self.lane_by_owner.get(&who).copied().unwrap_or(0)
+        let session_count = groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
+        let group = if group < groups.len() { group } else { groups.len() + (session.0 - session_count) as usize };
+        let owner = self.clients(GroupId(group as u16), session);
+        self.lane_by_owner.get(&owner).copied().unwrap_or(0)
     }
 
-    pub fn end(&self, end: Endpoint) -> i64 {
-        match (end.as_node(), end.as_client()) {
+    pub fn end(&self, endpoint: Endpoint) -> i64 {
+        match (endpoint.as_node(), endpoint.as_client()) {
             (Some(node), _) => self.node(node),
             (None, Some(session)) => self.session(session),
             (None, None) => unreachable!("an end is a node or a client"),
         }
     }
 
-    /// The lanes of each side of a cut.
+    /// Returns the lanes on each side of a network partition.
     pub fn cut(&self, cut: &CutSpec) -> Vec<Vec<i64>> {
-        let lane = |who: &LaneOwner| self.lane_by_owner.get(who).copied();
+        let lane = |owner: &LaneOwner| self.lane_by_owner.get(owner).copied();
         self.sides(cut).iter().map(|side| side.iter().filter_map(lane).collect()).collect()
     }
 
@@ -149,7 +158,7 @@ impl<'a> Lanes<'a> {
         let nodes = (0..self.config.node_names.len()).filter(|node| {
             set.nodes.contains(&NodeId(*node as u32)) || set.regions.contains(&network.nodes[*node].region)
         });
-        let is_there = |group: GroupId| {
+        let is_member = |group: GroupId| {
             let region = match network.groups.get(group.index()) {
                 Some(Site::Region(region)) => Some(*region),
                 Some(Site::Rack(rack)) => Some(rack.region),
@@ -157,35 +166,36 @@ impl<'a> Lanes<'a> {
             };
             set.groups.contains(&group) || region.is_some_and(|region| set.regions.contains(&region))
         };
-        let clients = self.order.iter().filter(|who| matches!(who, LaneOwner::Clients(group, _) if is_there(*group)));
+        let clients =
+            self.order.iter().filter(|owner| matches!(owner, LaneOwner::Clients(group, _) if is_member(*group)));
         nodes.map(|node| LaneOwner::Node(NodeId(node as u32))).chain(clients.copied()).collect()
     }
 
-    /// The description of each lane as JSON for the page.
+    /// Encodes the description of each lane for the page.
     pub fn described(&self) -> Json {
         let names = TraceFormatter { config: self.config };
         let regions = &self.config.region_names;
-        let describe = |who: &LaneOwner| match *who {
+        let describe = |owner: &LaneOwner| match *owner {
             LaneOwner::Node(node) => {
                 let region = self.config.network.nodes[node.index()].region as usize;
                 let region = if regions.len() > 1 { regions.get(region) } else { None };
                 json!({ "name": names.node(node), "node": node.0, "region": region })
             }
             LaneOwner::Clients(group, session) => {
-                let of = self.config.groups.get(group.index());
-                let is_apart = self.apart && of.is_none_or(|of| of.sessions > 1);
-                let name = match of {
-                    Some(of) if !is_apart => of.name.clone(),
+                let config = self.config.groups.get(group.index());
+                let names_session = self.apart && config.is_none_or(|config| config.sessions > 1);
+                let name = match config {
+                    Some(config) if !names_session => config.name.clone(),
                     _ => names.session(session),
                 };
-                json!({ "name": name, "count": self.count(*who) })
+                json!({ "name": name, "count": self.count(*owner) })
             }
         };
         self.order.iter().map(describe).collect()
     }
 }
 
-/// The cut by whose sides the lanes are ordered.
+/// Returns the first network partition in the script, whose sides determine the order of the lanes.
 fn first_cut(config: &RunConfig) -> Option<&CutSpec> {
     config.steps.iter().find_map(|step| match &step.action {
         Action::Fault(Fault::Cut(cuts)) => cuts.first(),
@@ -198,8 +208,8 @@ fn shares_a_lane(group: &GroupConfig) -> bool {
     group.sessions > 1 && matches!(group.routing, Routing::ClientDriven { .. })
 }
 
-/// The position of the node that coordinated most requests. `counts` are by position.
+/// Returns the position of the node that coordinated most requests. `counts` is keyed by position.
 fn usual_coordinator(counts: &BTreeMap<usize, usize>) -> usize {
-    let most = counts.iter().max_by_key(|(position, count)| (**count, usize::MAX - **position));
-    most.map_or(0, |(position, _)| *position)
+    let busiest = counts.iter().max_by_key(|(position, count)| (**count, usize::MAX - **position));
+    busiest.map_or(0, |(position, _)| *position)
 }

@@ -1,5 +1,7 @@
-//! Records what the live cluster shows of the ring, of gossip and of Merkle trees. Nodes and keys are numbers, and times
-//! are milliseconds. The whole state of a node is read after each of its steps, so this is for small runs only.
+//! Records the ring, gossip and Merkle trees for the playground's live cluster.
+//!
+//! Nodes and keys are encoded as numbers, and times as milliseconds. A node's whole state is read after each of its
+//! steps, so this is only suitable for small runs.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -20,7 +22,7 @@ use crate::node::message::Message;
 use crate::node::transfer::TransferMessage;
 use crate::ring::{Directory, Layout, Ring};
 
-/// A deeper tree does not fit on a page, and is not recorded.
+/// The maximum depth of a recorded Merkle tree. A deeper one does not fit on a page.
 const DEPTH_MAX: u32 = 4;
 
 pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
@@ -39,7 +41,7 @@ pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
 struct Recorder<'a> {
     config: &'a RunConfig,
     layout: Layout,
-    /// The last that was recorded, as are `stored` and `views`.
+    /// The most recently recorded ring. `stored` and `views` likewise hold the last recorded state.
     ring: Option<Rc<Ring>>,
     stored: BTreeMap<NodeId, Vec<KeyId>>,
     views: BTreeMap<NodeId, u128>,
@@ -79,16 +81,16 @@ impl Recorder<'_> {
     }
 
     fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
-        let held = node.table().keys_sorted();
-        if self.stored.get(&node.id()) != Some(&held) {
-            let numbers: Vec<_> = held.iter().map(|key| key.0).collect();
+        let stored_keys = node.table().keys_sorted();
+        if self.stored.get(&node.id()) != Some(&stored_keys) {
+            let numbers: Vec<_> = stored_keys.iter().map(|key| key.0).collect();
             let tree = self.tree(node, keys);
             self.add(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
-            self.stored.insert(node.id(), held);
+            self.stored.insert(node.id(), stored_keys);
         }
     }
 
-    /// The hashes of the range of the first key, level by level from the root.
+    /// Returns the Merkle hashes of the first key's range, level by level from the root.
     fn tree(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
         let depth = u32::from(self.config.node.anti_entropy?.depth);
         if depth > DEPTH_MAX || keys.is_empty() {
@@ -107,9 +109,12 @@ impl Recorder<'_> {
             return;
         }
         let known = step.changes.topology_changes().iter().filter(|number| view.contains(**number));
-        let news = known.map(|&number| ms(step.changes.get(number).issued_at));
+        let change_times = known.map(|&number| ms(step.changes.get(number).issued_at));
         let members = node_numbers(&step.changes.members(view));
-        self.add(now, json!({ "is": "view", "node": node.index(), "members": members, "news": Vec::from_iter(news) }));
+        self.add(
+            now,
+            json!({ "is": "view", "node": node.index(), "members": members, "news": Vec::from_iter(change_times) }),
+        );
     }
 
     fn sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
@@ -123,7 +128,7 @@ impl Recorder<'_> {
     }
 }
 
-/// What a message says, if a view draws it.
+/// Encodes the content of a message, or returns `None` if no view draws it.
 fn content(message: &Message) -> Option<Json> {
     match message {
         Message::Gossip(gossip) => {

@@ -62,10 +62,10 @@ pub(crate) struct Opening<'a> {
     pub key: Option<&'a str>,
 }
 
-/// The data of one run for the page.
+/// Encodes one run for the page.
 ///
 /// # Errors
-/// The run does not have the key, or ends before the time range begins.
+/// Fails if the run does not have the key, or ends before the time range begins.
 pub(crate) fn data(
     config: &RunConfig,
     recording: &Recording,
@@ -77,20 +77,20 @@ pub(crate) fn data(
     {
         return Err(InputError::new(format!("--from {from} is after the end of the run at {}", recording.end)));
     }
-    let stretch = opening.stretch.unwrap_or((SimTime::ZERO, SimTime::MAX));
-    let kept = thin::select_messages(recording, stretch, Limits::for_recording(recording));
-    let numbers = Numbers::new(config, recording);
-    let number_of = |name: &str| {
-        let key = numbers.names.parse_key(name)?;
-        numbers.key(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
+    let time_range = opening.stretch.unwrap_or((SimTime::ZERO, SimTime::MAX));
+    let selection = thin::select_messages(recording, time_range, Limits::for_recording(recording));
+    let encoder = Numbers::new(config, recording);
+    let key_number = |name: &str| {
+        let key = encoder.names.parse_key(name)?;
+        encoder.key(key).ok_or_else(|| InputError::new(format!("nothing happens with the key {name}")))
     };
     let find = violation.map_or_else(|| opening::first_find(recording), |found| opening::find_of(recording, found));
     // The page opens at an anomaly and its key, unless the caller gave a key or a time range.
     let violated = if find.is_none() || opening.stretch.is_some() { violation } else { None };
-    let key = opening.key.map(number_of).transpose()?.or_else(|| numbers.key(*violated?.keys.first()?));
-    let mut data = numbers.data(&kept);
+    let key = opening.key.map(key_number).transpose()?.or_else(|| encoder.key(*violated?.keys.first()?));
+    let mut data = encoder.data(&selection);
     data["opens"] = json!({
-        "stretch": opening.stretch.map(|(from, to)| [numbers.at(from), numbers.at(to.min(recording.end))]),
+        "stretch": opening.stretch.map(|(from, to)| [encoder.at(from), encoder.at(to.min(recording.end))]),
         "key": key,
         "find": find,
     });
@@ -103,17 +103,17 @@ pub(crate) fn together(runs: Vec<Json>) -> Json {
     if runs.len() == 1 { json!(runs) } else { json!(deflate_base64(json!(runs).to_string().as_bytes())) }
 }
 
-/// The content of a playback page.
+/// The contents of a playback page.
 #[derive(Debug)]
 pub(crate) struct Runs<'a> {
     pub name: &'a str,
     pub about: &'a str,
     pub seeds: &'a [u64],
-    /// What distinguishes each setting.
+    /// The axis values of each setting.
     pub settings: Vec<&'a [AxisValue]>,
-    /// The setting that is shown first.
+    /// The index of the setting shown first.
     pub opens: usize,
-    /// For each seed, its runs as packed by [`together`].
+    /// For each seed, its runs as packed by [`pack_runs`].
     pub runs: Vec<Json>,
     /// The t-visibility of each setting over many more runs; empty unless the script measures when a write becomes
     /// visible.
@@ -121,10 +121,11 @@ pub(crate) struct Runs<'a> {
 }
 
 impl Runs<'_> {
-    /// The whole page.
+    /// Renders the complete page.
     pub fn page(self) -> String {
-        let values =
-            |of: &&[AxisValue]| of.iter().map(|choice| json!([choice.axis, choice.value.label()])).collect::<Json>();
+        let values = |axis_values: &&[AxisValue]| {
+            axis_values.iter().map(|choice| json!([choice.axis, choice.value.label()])).collect::<Json>()
+        };
         let data = json!({
             "name": self.name, "about": self.about, "seeds": self.seeds.iter().map(u64::to_string).collect::<Vec<_>>(),
             "settings": self.settings.iter().map(values).collect::<Json>(), "runs": self.runs,

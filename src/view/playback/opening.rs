@@ -1,41 +1,44 @@
-//! The moment at which a page opens: the violation or the anomaly that the run is about.
+//! Chooses the moment at which a playback page opens: the violation or the most relevant anomaly.
 
 use crate::kernel::time::SimTime;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::{Find, FindKind, Recording, SpanKind};
 
-/// The anomalies, the gravest first.
+/// The kinds of anomaly, most severe first.
 const ANOMALIES: [FindKind; 4] = [FindKind::LostWrite, FindKind::Conflict, FindKind::StaleRead, FindKind::Failure];
 
-/// How many kinds of anomalies a run has.
+/// Returns the number of distinct kinds of anomaly in a run.
 pub(super) fn anomaly_count(recording: &Recording) -> usize {
     ANOMALIES.iter().filter(|kind| recording.finds.iter().any(|find| find.kind == **kind)).count()
 }
 
-/// The index of the anomaly that illustrates a violation: on the same key, and at the same time or else the gravest.
+/// Returns the index of the anomaly that illustrates a violation: one on the same key, preferably at the same time, or
+/// else the most severe.
 pub(super) fn find_of(recording: &Recording, violation: &Violation) -> Option<usize> {
-    let first = |is_it: &dyn Fn(&Find) -> bool| {
-        let of = |kind| {
+    let first = |predicate: &dyn Fn(&Find) -> bool| {
+        let position_of = |kind| {
             recording
                 .finds
                 .iter()
-                .position(|find| find.kind == kind && violation.keys.contains(&find.key) && is_it(find))
+                .position(|find| find.kind == kind && violation.keys.contains(&find.key) && predicate(find))
         };
-        ANOMALIES.into_iter().find_map(of)
+        ANOMALIES.into_iter().find_map(position_of)
     };
     first(&|find| find.at == violation.at).or_else(|| first(&|_| true))
 }
 
-/// The index of the find to open at if nothing is violated. A kind of anomaly that begins with a fault comes before one that occurs anyway,
-/// such as conflicts on a hot key. A run without anomalies opens at its slowest operation.
+/// Returns the index in `Recording::highlights` at which to open if nothing is violated.
+///
+/// A kind of anomaly that first appears with a fault takes precedence over one that occurs anyway, such as conflicts on
+/// a hot key. A run without anomalies opens at its slowest operation.
 pub(super) fn first_find(recording: &Recording) -> Option<usize> {
     let faults = recording.spans.iter().filter(|span| !matches!(span.what, SpanKind::Suspects(..)));
     let fault_at = faults.map(|span| span.from).min().unwrap_or(SimTime::ZERO);
     let finds = &recording.finds;
     let first = |kind: FindKind, from: SimTime| finds.iter().position(|find| find.kind == kind && find.at >= from);
     let firsts = |from: SimTime| ANOMALIES.into_iter().filter_map(move |kind| first(kind, from));
-    let caused = firsts(SimTime::ZERO).find(|at| finds[*at].at >= fault_at);
-    caused
+    let caused_by_fault = firsts(SimTime::ZERO).find(|index| finds[*index].at >= fault_at);
+    caused_by_fault
         .or_else(|| firsts(fault_at).next())
         .or_else(|| firsts(SimTime::ZERO).next())
         .or_else(|| first(FindKind::Slowest, SimTime::ZERO))

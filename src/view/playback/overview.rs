@@ -13,7 +13,7 @@ use crate::workload::OpKind;
 
 const BUCKETS: usize = 480;
 
-/// Time cut into equal parts.
+/// A division of the run into time buckets of equal width.
 struct Buckets {
     width: u64,
 }
@@ -23,7 +23,7 @@ impl Buckets {
         ((at.0 / self.width) as usize).min(BUCKETS - 1)
     }
 
-    /// Counts an interval in each bucket that begins within it.
+    /// Counts an interval in each bucket that begins within it. `counts` holds differences between adjacent buckets.
     fn add(&self, counts: &mut [i64], from: SimTime, to: SimTime) {
         let first_after = |at: SimTime| (at.0.div_ceil(self.width) as usize).min(BUCKETS);
         counts[first_after(from)] += 1;
@@ -31,7 +31,7 @@ impl Buckets {
     }
 }
 
-/// The values of the overview strip for each bucket. Latencies are in milliseconds.
+/// Returns the values of the overview strip for each bucket. Latencies are in milliseconds.
 pub(super) fn overview(recording: &Recording) -> Json {
     let buckets = Buckets { width: (recording.end.0 / BUCKETS as u64).max(1) };
     let mut messages = [0_u32; BUCKETS];
@@ -58,7 +58,7 @@ pub(super) fn overview(recording: &Recording) -> Json {
         latencies.sort_unstable();
         latencies
             .get((latencies.len() * 99).div_ceil(100).saturating_sub(1))
-            .map(|slow| (slow.as_ms() * 1e3).round() / 1e3)
+            .map(|latency| (latency.as_ms() * 1e3).round() / 1e3)
     };
     let mut hints = vec![0_i64; BUCKETS + 1];
     for hint in &recording.hints {
@@ -79,7 +79,7 @@ fn summed(changes: &[i64]) -> Vec<i64> {
     sums.take(BUCKETS).collect()
 }
 
-/// For each bucket, the change in the number of keys whose owners store different versions.
+/// Returns, for each bucket, the change in the number of keys whose owners store different versions.
 fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
     let mut counts = vec![0; BUCKETS + 1];
     let mut changes: BTreeMap<KeyId, Vec<(SimTime, NodeId, u64)>> = BTreeMap::new();
@@ -94,14 +94,15 @@ fn divergent(recording: &Recording, buckets: &Buckets) -> Vec<i64> {
     for (key, mut changes) in changes {
         sort::by_key(&mut changes, |(at, _, _)| *at);
         let lists = lists.get(&key).map_or(&[][..], |lists| lists);
-        let mut copies: BTreeMap<NodeId, u64> = BTreeMap::new();
-        for (place, (at, node, versions)) in changes.iter().enumerate() {
-            copies.insert(*node, *versions);
-            let to = changes.get(place + 1).map_or(recording.end, |(next, _, _)| *next);
+        let mut replica_hashes: BTreeMap<NodeId, u64> = BTreeMap::new();
+        for (index, (at, node, versions)) in changes.iter().enumerate() {
+            replica_hashes.insert(*node, *versions);
+            let to = changes.get(index + 1).map_or(recording.end, |(next, _, _)| *next);
             let list = lists.partition_point(|(from, _)| from <= at).checked_sub(1).map(|last| lists[last].1);
-            let mut held = list.unwrap_or_default().iter().map(|owner| copies.get(owner).copied().unwrap_or(0));
-            let first = held.next();
-            if to > *at && held.any(|other| Some(other) != first) {
+            let mut owner_hashes =
+                list.unwrap_or_default().iter().map(|owner| replica_hashes.get(owner).copied().unwrap_or(0));
+            let first = owner_hashes.next();
+            if to > *at && owner_hashes.any(|other| Some(other) != first) {
                 buckets.add(&mut counts, *at, to);
             }
         }

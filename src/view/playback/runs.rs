@@ -1,4 +1,4 @@
-//! Simulates and records the runs of a page.
+//! Simulates and records the runs of a playback page.
 
 use std::collections::BTreeSet;
 
@@ -16,19 +16,19 @@ use crate::scenario::input_error::InputError;
 use crate::trace::diagram::violations::violations;
 use crate::trace::recording::Recorder;
 
-/// The limit on the messages of one seed's runs, on a page with several settings.
+/// The maximum number of messages in one seed's runs, on a page with several settings.
 const MESSAGES_MAX: usize = 100_000;
-/// The largest number of nodes that a page has lanes for.
+/// The maximum number of nodes that a page has lanes for.
 const NODES_MAX: usize = 1_000;
 
-/// Whether a run has no operations and no faults.
+/// Returns whether a run has no operations and no faults.
 pub(crate) fn is_idle(config: &RunConfig) -> bool {
     config.groups.is_empty()
         && config.duration.is_none()
         && config.steps.iter().all(|step| matches!(step.action, Action::Inspect(_)))
 }
 
-/// A run that is encoded for the page.
+/// A run encoded for the page.
 pub(crate) struct RecordedRun {
     pub data: Json,
     pub digest: u128,
@@ -37,18 +37,18 @@ pub(crate) struct RecordedRun {
     anomaly_count: usize,
 }
 
-/// The runs of one seed in the settings of a page.
+/// The runs of one seed in all settings of a page.
 pub(crate) struct SeedRuns {
     pub data: Json,
     anomaly_counts: Vec<usize>,
 }
 
 impl SeedRuns {
-    /// The setting to open with: `usual`, unless it has no anomaly and another has.
-    pub fn opens(&self, usual: usize) -> usize {
+    /// Returns the setting to open with: `default`, unless it has no anomaly and another setting does.
+    pub fn opens(&self, default: usize) -> usize {
         let counts = &self.anomaly_counts;
-        let most = counts.iter().copied().max().filter(|most| *most > 0 && counts[usual] == 0);
-        counts.iter().position(|count| Some(*count) == most).unwrap_or(usual)
+        let max = counts.iter().copied().max().filter(|max| *max > 0 && counts[default] == 0);
+        counts.iter().position(|count| Some(*count) == max).unwrap_or(default)
     }
 }
 
@@ -88,9 +88,9 @@ pub(crate) fn simulate_seed(
     opening: &Opening<'_>,
 ) -> Result<SeedRuns, InputError> {
     let mut messages = 0;
-    let record_setting = |at: &usize| {
-        let expected = campaign.expected_properties(campaign.loaded.settings[*at].number);
-        let run = recorded(&campaign.config(*at, seed).map_err(InputError::new)?.0, expected, opening)?;
+    let record_setting = |index: &usize| {
+        let expected = campaign.expected_properties(campaign.loaded.settings[*index].number);
+        let run = recorded(&campaign.config(*index, seed).map_err(InputError::new)?.0, expected, opening)?;
         messages += run.message_count;
         if messages > MESSAGES_MAX && settings.len() > 1 {
             let choices = choices(&campaign.loaded.settings, settings);
@@ -103,10 +103,10 @@ pub(crate) fn simulate_seed(
     Ok(SeedRuns { data: together(runs.into_iter().map(|run| run.data).collect()), anomaly_counts })
 }
 
-/// The playback page for one seed. `settings` are indices into the scenario's settings.
+/// Renders the playback page for one seed. `settings` are indices into the scenario's settings.
 ///
 /// # Errors
-/// There is nothing to animate, or too much for a page.
+/// Fails if there is nothing to animate, or too much for a page.
 pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String, String> {
     let loaded = &campaign.loaded;
     let runs = simulate_seed(campaign, settings, seed, &Opening::default())?;
@@ -114,7 +114,7 @@ pub fn page(campaign: &Campaign, settings: &[usize], seed: u64) -> Result<String
         name: &loaded.name,
         about: loaded.shown_about(),
         seeds: &[seed],
-        settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
+        settings: settings.iter().map(|index| &loaded.settings[*index].values[..]).collect(),
         opens: runs.opens(0),
         runs: vec![runs.data],
         visibility: Vec::new(),

@@ -1,4 +1,4 @@
-//! The tokens of the ring and the positions of the keys, as the page gets them.
+//! Encodes the ring's tokens and the positions of the keys for the playback page.
 
 use serde_json::{Value as Json, json};
 
@@ -16,9 +16,10 @@ impl Numbers<'_> {
             .map(|change| [self.at(change.at), i64::from(change.token.0), self.node(change.owner)]);
         let mut json = encode_table([("at", Delta), ("token", SignedDelta), ("owner", Plain)], changes);
         json["angle"] =
-            encode_table([("angle", SignedDelta)], tokens.positions().map(|at| [angle(at)]))["angle"].take();
+            encode_table([("angle", SignedDelta)], tokens.positions().map(|position| [angle(position)]))["angle"]
+                .take();
         let keys = self.keys.keys().map_while(|key| tokens.keys.get(key.index()));
-        let keys = keys.map(|&at| [angle(at), i64::from(tokens.first_for(at).0)]);
+        let keys = keys.map(|&position| [angle(position), i64::from(tokens.first_for(position).0)]);
         let mut keys = encode_table([("angle", Plain), ("first", Plain)], keys);
         json["keyAngle"] = keys["angle"].take();
         json["keyFirst"] = keys["first"].take();
@@ -32,7 +33,8 @@ impl Numbers<'_> {
     }
 }
 
-/// A position to the nearest hundredth of a degree. The walk follows the numbers of tokens, so rounding cannot change it.
+/// Converts a ring position to hundredths of a degree. The page walks the ring by token number, so rounding cannot
+/// change the walk.
 pub(super) fn angle(position: u128) -> i64 {
     (((position >> 64) * 36_000 + (1 << 63)) >> 64) as i64
 }

@@ -13,26 +13,26 @@ use dynamo_sim_data::column_encoding::{encode_lists, encode_strings, encode_tabl
 
 /// Each version is compared with this many preceding versions, both by the store's clocks and by true ancestry.
 const COMPARED: usize = 16;
-/// The number of items of a set that are shown by name. Further items are only counted.
+/// The maximum number of set items shown by name. Larger sets are shown as a count.
 const NAMED: usize = 4;
 
 impl<'a> Numbers<'a> {
     fn made(&self) -> impl Iterator<Item = &'a CreatedVersion> + Clone {
         let versions = &self.recording.versions;
-        self.made.clone().into_iter().map(|at| &versions[at])
+        self.made.clone().into_iter().map(|index| &versions[index])
     }
 
     pub fn versions_made(&self) -> Json {
-        let rows = self.made().map(|made| {
-            let dot = made.version.dot();
+        let rows = self.made().map(|created| {
+            let dot = created.version.dot();
             [
-                self.keys[&made.key],
-                self.at(made.at),
-                made.operation.map_or(0, |operation| i64::from(operation) + 1),
+                self.keys[&created.key],
+                self.at(created.at),
+                created.operation.map_or(0, |operation| i64::from(operation) + 1),
                 self.actors[&dot.actor],
                 i64::from(dot.counter),
-                self.duration_plus_one(made.at, made.acked),
-                self.duration_plus_one(made.at, made.lost),
+                self.duration_plus_one(created.at, created.acked),
+                self.duration_plus_one(created.at, created.lost),
             ]
         });
         let columns = [
@@ -48,73 +48,80 @@ impl<'a> Numbers<'a> {
         let pairs = |entries: &[Entry]| {
             entries.iter().flat_map(|entry| [self.actors[&entry.actor], i64::from(entry.counter)]).collect::<Vec<_>>()
         };
-        json["clock"] = encode_lists(Plain, self.made().map(|made| pairs(made.version.clock().entries())));
-        json["truncated"] = encode_lists(Plain, self.made().map(|made| pairs(made.version.evicted())));
+        json["clock"] = encode_lists(Plain, self.made().map(|created| pairs(created.version.clock().entries())));
+        json["truncated"] = encode_lists(Plain, self.made().map(|created| pairs(created.version.evicted())));
         if self.config.node.versioning.scheme == Scheme::LastWriteWins {
-            json["stamp"] =
-                encode_table([("stamp", SignedDelta)], self.made().map(|made| [made.version.stamp() as i64]))["stamp"]
-                    .take();
+            json["stamp"] = encode_table(
+                [("stamp", SignedDelta)],
+                self.made().map(|created| [created.version.stamp() as i64]),
+            )["stamp"]
+                .take();
         }
         let parents = self.parents();
-        let back = parents
-            .iter()
-            .enumerate()
-            .map(|(at, of)| of.iter().map(move |parent| at as i64 - parent).collect::<Vec<_>>());
-        json["parents"] = encode_lists(Plain, back);
+        let parent_offsets = parents.iter().enumerate().map(|(index, version_parents)| {
+            version_parents.iter().map(move |parent| index as i64 - parent).collect::<Vec<_>>()
+        });
+        json["parents"] = encode_lists(Plain, parent_offsets);
         json["compared"] = encode_lists(Plain, self.compared(&parents).into_iter());
-        json["values"] = encode_strings(self.made().map(|made| self.value(made.version.value())));
+        json["values"] = encode_strings(self.made().map(|created| self.value(created.version.value())));
         json
     }
 
-    /// For each version, the versions that its writer had seen.
+    /// Returns, for each version, the versions that its writer had seen.
     fn parents(&self) -> Vec<Vec<i64>> {
-        let mut of_write: BTreeMap<(KeyId, WriteId), i64> = BTreeMap::new();
-        for (number, made) in self.made().enumerate() {
-            of_write.entry((made.key, made.version.write())).or_insert(number as i64);
+        let mut number_by_write: BTreeMap<(KeyId, WriteId), i64> = BTreeMap::new();
+        for (number, created) in self.made().enumerate() {
+            number_by_write.entry((created.key, created.version.write())).or_insert(number as i64);
         }
-        let parents = |made: &CreatedVersion| {
-            made.parents.iter().filter_map(|write| of_write.get(&(made.key, *write)).copied()).collect::<Vec<_>>()
+        let parents = |created: &CreatedVersion| {
+            created
+                .parents
+                .iter()
+                .filter_map(|write| number_by_write.get(&(created.key, *write)).copied())
+                .collect::<Vec<_>>()
         };
-        let all = self.made().enumerate();
-        all.map(|(at, made)| parents(made).into_iter().filter(|parent| *parent < at as i64).collect()).collect()
+        let versions = self.made().enumerate();
+        versions
+            .map(|(index, created)| parents(created).into_iter().filter(|parent| *parent < index as i64).collect())
+            .collect()
     }
 
     /// Compares each version with the versions just before it. The code is the store's order (0 equal, 1 the earlier
     /// version is older, 2 it is newer, 3 concurrent), plus 4 if the writer had really seen the earlier version.
     fn compared(&self, parents: &[Vec<i64>]) -> Vec<Vec<i64>> {
         let scheme = self.config.node.versioning.scheme;
-        let made: Vec<&CreatedVersion> = self.made().collect();
-        let mut all = Vec::with_capacity(made.len());
-        for (at, version) in made.iter().enumerate() {
+        let versions: Vec<&CreatedVersion> = self.made().collect();
+        let mut codes = Vec::with_capacity(versions.len());
+        for (index, version) in versions.iter().enumerate() {
             // A chain of ancestry between two versions passes only through versions created between them.
             let mut seen = [false; COMPARED];
-            for back in 0..=COMPARED {
-                if back > 0 && !seen[back - 1] {
+            for offset in 0..=COMPARED {
+                if offset > 0 && !seen[offset - 1] {
                     continue;
                 }
-                for parent in at.checked_sub(back).into_iter().flat_map(|from| &parents[from]) {
-                    let distance = at - *parent as usize;
+                for parent in index.checked_sub(offset).into_iter().flat_map(|from| &parents[from]) {
+                    let distance = index - *parent as usize;
                     if distance <= COMPARED {
                         seen[distance - 1] = true;
                     }
                 }
             }
-            let before = (1..=COMPARED.min(at)).take_while(|back| made[at - back].key == version.key);
-            let judged = before.map(|back| {
-                let says = match order(&made[at - back].version, &version.version, scheme) {
+            let before = (1..=COMPARED.min(index)).take_while(|offset| versions[index - offset].key == version.key);
+            let version_codes = before.map(|offset| {
+                let store_order = match order(&versions[index - offset].version, &version.version, scheme) {
                     Order::Equal => 0,
                     Order::Before => 1,
                     Order::After => 2,
                     Order::Concurrent => 3,
                 };
-                says + 4 * i64::from(seen[back - 1])
+                store_order + 4 * i64::from(seen[offset - 1])
             });
-            all.push(judged.collect());
+            codes.push(version_codes.collect());
         }
-        all
+        codes
     }
 
-    /// A short text for a value.
+    /// Formats a value briefly.
     fn value(&self, value: &Value) -> String {
         match value {
             Value::Set(_) if value.items().len() > NAMED => format!("[{} items]", value.items().len()),

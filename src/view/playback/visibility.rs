@@ -1,8 +1,8 @@
 //! Measures t-visibility over many seeds, for a script that repeats one read at several times after a write (Bailis et
 //! al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012).
 //!
-//! The reads share their random draws, so their messages have the same delays and only the start time differs. A page
-//! shows one read at a time.
+//! The reads share their random samples, so their messages have the same delays and only the start time differs. A
+//! page shows one read at a time.
 
 use serde_json::{Value as Json, json};
 
@@ -37,7 +37,7 @@ pub(crate) struct Counts {
 }
 
 impl Visibility {
-    /// Finds the write and its reads in a script; `None` unless the script repeats one read at several times.
+    /// Finds the write and its reads in a script. Returns `None` unless the script repeats one read at several times.
     pub fn from_config(config: &RunConfig) -> Option<Visibility> {
         let mut found: Option<(Visibility, &ScriptedOp)> = None;
         for (number, step) in (0..).zip(&config.steps) {
@@ -46,24 +46,25 @@ impl Visibility {
             else {
                 continue;
             };
-            let is_of_write = matches!(&config.steps[*write as usize].action,
+            let follows_write = matches!(&config.steps[*write as usize].action,
                 Action::Operation(operation) if operation.kind != ScriptedKind::Get && operation.key == read.key);
-            if read.kind != ScriptedKind::Get || read.draws.is_none() || !is_of_write {
+            if read.kind != ScriptedKind::Get || read.draws.is_none() || !follows_write {
                 continue;
             }
-            let (all, first) = found.get_or_insert_with(|| (Visibility { write: *write, reads: Vec::new() }, read));
-            if (all.write, first.draws) == (*write, read.draws) {
-                all.reads.push((number, Span(*after)));
+            let (visibility, first) =
+                found.get_or_insert_with(|| (Visibility { write: *write, reads: Vec::new() }, read));
+            if (visibility.write, first.draws) == (*write, read.draws) {
+                visibility.reads.push((number, Span(*after)));
             }
         }
-        found.map(|(all, _)| all).filter(|all| all.reads.len() > 1)
+        found.map(|(visibility, _)| visibility).filter(|visibility| visibility.reads.len() > 1)
     }
 
     /// Simulates a setting once for each seed, and counts the stale reads. `config` builds the configuration of each
     /// run.
     ///
     /// # Errors
-    /// Any error of `config`.
+    /// Returns any error from `config`.
     pub fn count(
         &self,
         seeds: impl Iterator<Item = u64>,
@@ -79,15 +80,15 @@ impl Visibility {
     fn add(&self, end: &RunEnd, counts: &mut Counts) {
         for result in end.steps.iter().filter(|result| result.outcome == Some(Outcome::Ok)) {
             counts.written += u32::from(result.step == self.write);
-            if let Some(place) = self.reads.iter().position(|(step, _)| *step == result.step) {
-                counts.reads[place][0] += 1;
-                counts.reads[place][1] += u32::from(result.stale == Some(true));
+            if let Some(index) = self.reads.iter().position(|(step, _)| *step == result.step) {
+                counts.reads[index][0] += 1;
+                counts.reads[index][1] += u32::from(result.stale == Some(true));
             }
         }
     }
 
-    /// The WARS model's probability that each read is stale. Returns `None` if the model does not cover the scenario,
-    /// for example because the script has faults.
+    /// Returns the WARS model's probability that each read is stale, or `None` if the model does not cover the
+    /// scenario, for example because the script has faults.
     fn predicted(&self, config: &RunConfig) -> Option<Vec<f64>> {
         let profile = |step: u32| match &config.steps[step as usize].action {
             Action::Operation(operation) => Some(config.node.profiles[usize::from(operation.profile.0)]),
@@ -97,21 +98,21 @@ impl Visibility {
         let read = profile(self.reads[0].0)?;
         // The model covers only one write and its reads, each coordinated by the node that the client contacts, without
         // scripted message fates, faults, or other steps that move copies.
-        let is_known = |(number, step): (u32, &Step)| match &step.action {
+        let is_modelled = |(number, step): (u32, &Step)| match &step.action {
             Action::Operation(operation) => {
-                let is_asked = number == self.write || self.reads.iter().any(|(read, _)| *read == number);
-                is_asked && operation.fates == Fates::default()
+                let is_measured = number == self.write || self.reads.iter().any(|(read, _)| *read == number);
+                is_measured && operation.fates == Fates::default()
             }
             Action::Fault(_)
             | Action::Admin { .. }
             | Action::Replicate { .. }
             | Action::Repair { .. }
             | Action::Run { .. } => false,
-            // Without a fault or a change of the members, these change nothing.
+            // Without a fault or a membership change, these have no effect.
             Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) => true,
         };
-        let is_led = config.node.coordination.write_coordinator == WriteCoordinator::Contacted;
-        if !config.groups.is_empty() || !is_led || !(0..).zip(&config.steps).all(is_known) {
+        let is_coordinated_by_contact = config.node.coordination.write_coordinator == WriteCoordinator::Contacted;
+        if !config.groups.is_empty() || !is_coordinated_by_contact || !(0..).zip(&config.steps).all(is_modelled) {
             return None;
         }
         let setup = trial_setup(config, &Question { client: None, n: write.n, r: read.r, w: write.w }).ok()?;
@@ -121,7 +122,7 @@ impl Visibility {
         Some(self.reads.iter().map(|(_, after)| 1.0 - outcome.waits(r, w).share_up_to(after.0).value).collect())
     }
 
-    /// The page's data for one setting, after `runs` runs.
+    /// Encodes the results of `runs` runs of one setting for the page.
     pub fn data(&self, config: &RunConfig, runs: u64, counts: &Counts) -> Json {
         let reads = self.reads.iter().zip(&counts.reads).map(
             |((step, after), [ok, stale])| json!({ "step": step, "after_ms": after.as_ms(), "ok": ok, "stale": stale }),

@@ -1,4 +1,4 @@
-//! The observer of what happens to the key of a story that none of its steps says.
+//! Observes events on the key of an execution that its script steps do not show, such as hints and repairs.
 
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Header, Interest, Observation, Observer};
@@ -12,13 +12,13 @@ use crate::trace::explain::with_and;
 use crate::version::Version;
 use dynamo_sim_data::narration::names::{TraceFormatter, parent_op};
 
-/// Something that has happened, as the end of a sentence about some nodes.
+/// An event that affects one or more nodes, stored as the parts of a sentence.
 pub(super) struct Happening {
     pub at: SimTime,
-    /// The words before the nodes.
+    /// The text before the node names.
     before: String,
     nodes: Vec<String>,
-    /// The words after them, for one node and for several.
+    /// The text after the node names, in singular and plural form.
     after: [String; 2],
 }
 
@@ -39,16 +39,16 @@ pub(super) struct Background<'a> {
     names: TraceFormatter<'a>,
     key: Option<KeyId>,
     pub operations: Vec<Timed>,
-    /// When each step of the script began.
+    /// The start time of each script step.
     pub steps: Vec<SimTime>,
-    /// The messages that the script has made the network lose, each with its operation.
+    /// A description of each message dropped by the script, with its operation.
     pub losses: Vec<(OpId, String)>,
     pub happenings: Vec<Happening>,
     /// The writes in the order in which they were first coordinated.
     writes: Vec<OpId>,
-    /// The places of the happenings that are repairs by a read which has not ended.
+    /// Indices into `events` of the repairs made by a read that is still in flight.
     repairs: Vec<usize>,
-    /// The node to which the latest write was forwarded first.
+    /// The first node to which the latest write was forwarded.
     first_forward: Option<NodeId>,
 }
 
@@ -73,91 +73,96 @@ impl<'a> Background<'a> {
         if version.is_tombstone() { "the tombstone".into() } else { self.names.value(version.value()) }
     }
 
-    /// What happens to several nodes between two steps is one sentence.
-    fn note(&mut self, (at, node): (SimTime, NodeId), before: String, after: [String; 2]) {
+    /// Records an event. Identical events on several nodes between two steps are merged into one sentence.
+    fn note(&mut self, (at, node): (SimTime, NodeId), prefix: String, suffix: [String; 2]) {
         let name = self.names.node(node);
         let last_step = self.steps.iter().copied().max().unwrap_or(SimTime::ZERO);
         match self
             .happenings
             .iter_mut()
-            .find(|happening| happening.at >= last_step && happening.before == before && happening.after == after)
+            .find(|event| event.at >= last_step && event.before == prefix && event.after == suffix)
         {
-            Some(same) if same.nodes.contains(&name) => {}
-            Some(same) => same.nodes.push(name),
-            None => self.happenings.push(Happening { at, before, nodes: vec![name], after }),
+            Some(existing) if existing.nodes.contains(&name) => {}
+            Some(existing) => existing.nodes.push(name),
+            None => self.happenings.push(Happening { at, before: prefix, nodes: vec![name], after: suffix }),
         }
     }
 
     fn on_node_event(&mut self, at: (SimTime, NodeId), event: &NodeEvent) {
-        let same = |words: String| [words.clone(), words];
+        let both_forms = |text: String| [text.clone(), text];
         match event {
             NodeEvent::Coordinated { op, key, version, .. } if Some(*key) == self.key => {
                 if self.writes.contains(op) {
-                    let what = self.value(version);
-                    let after = ["s", ""].map(|ending| format!(" coordinate{ending} the write of {what} once more"));
-                    return self.note(at, String::new(), after);
+                    let value = self.value(version);
+                    let suffix = ["s", ""].map(|ending| format!(" coordinate{ending} the write of {value} once more"));
+                    return self.note(at, String::new(), suffix);
                 }
                 self.writes.push(*op);
             }
             NodeEvent::HintDropped { owner, key, expired, version } if Some(*key) == self.key => {
-                let why = if *expired { " expires" } else { " is dropped for lack of room" };
-                let before = format!("The hint of {} for {} on ", self.value(version), self.names.node(*owner));
-                self.note(at, before, same(why.into()));
+                let reason = if *expired { " expires" } else { " is dropped for lack of room" };
+                let prefix = format!("The hint of {} for {} on ", self.value(version), self.names.node(*owner));
+                self.note(at, prefix, both_forms(reason.into()));
             }
             NodeEvent::HintDelivered { owner, key, version, .. } if Some(*key) == self.key => {
-                let before = format!(
+                let prefix = format!(
                     "{} has delivered and deleted its hint of {} for ",
                     self.names.node(at.1),
                     self.value(version)
                 );
-                self.note((at.0, *owner), before, same(String::new()));
+                self.note((at.0, *owner), prefix, both_forms(String::new()));
             }
             NodeEvent::Reaped { key } if Some(*key) == self.key => {
-                self.note(at, "The tombstone expires on ".into(), same(String::new()));
+                self.note(at, "The tombstone expires on ".into(), both_forms(String::new()));
             }
             NodeEvent::Applied { key, version, by } if Some(*key) == self.key && self.is_outdated(version) => {
-                let how = match by {
+                let source = match by {
                     AppliedBy::Write => "a late write",
                     AppliedBy::ReadRepair => "a read repair",
                     AppliedBy::Hint => "a hint",
                     AppliedBy::AntiEntropy => "anti-entropy",
                     AppliedBy::Transfer => "the transfer of a range",
                 };
-                let what = self.value(version);
-                let known = self.happenings.len();
-                self.note(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {what} from {how}")));
+                let value = self.value(version);
+                let first_new = self.happenings.len();
+                self.note(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {value} from {source}")));
                 if *by == AppliedBy::ReadRepair
                     && self.operations.last().is_some_and(|operation| operation.ended.is_none())
                 {
-                    self.repairs.extend(known..self.happenings.len());
+                    self.repairs.extend(first_new..self.happenings.len());
                 }
             }
             _ => {}
         }
     }
 
-    /// Whether a later write was coordinated in a later step. Concurrent updates reach their replicas in any order.
+    /// Returns whether a newer write was coordinated in a later step. Concurrent updates do not count, because they
+    /// reach their replicas in any order.
     fn is_outdated(&self, version: &Version) -> bool {
-        let of = |write: OpId| self.operations.iter().find(|operation| operation.op == parent_op(write));
-        let ended = of(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended);
-        self.writes.last().and_then(|last| of(*last)).is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
+        let find_operation = |write: OpId| self.operations.iter().find(|operation| operation.op == parent_op(write));
+        let ended =
+            find_operation(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended);
+        self.writes
+            .last()
+            .and_then(|last| find_operation(*last))
+            .is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
     }
 
-    /// A first forward is worth telling only if a second one follows.
-    fn on_forward(&mut self, now: SimTime, header: Header, is_again: bool) {
+    /// Records a forward. The first attempt is only reported if a retry follows.
+    fn on_forward(&mut self, now: SimTime, header: Header, is_retry: bool) {
         let (Some(from), Some(to)) = (header.from.as_node(), header.to.as_node()) else { return };
-        if !is_again {
+        if !is_retry {
             self.first_forward = Some(to);
             return;
         }
         let from = self.names.node(from);
         let first = self.first_forward.map_or(String::new(), |node| self.names.node(node));
-        let before = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
-        self.note((now, to), before, Default::default());
+        let prefix = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
+        self.note((now, to), prefix, Default::default());
     }
 
     fn on_lost(&mut self, header: Header, message: &Message) {
-        let what = match (message, header.leg) {
+        let label = match (message, header.leg) {
             (Message::ForwardAck { .. }, _) => "confirmation of the forwarded write",
             (Message::Poll { .. }, _) => "poll for a coordinator",
             (Message::PollAck { .. }, _) => "answer to the poll for a coordinator",
@@ -171,7 +176,7 @@ impl<'a> Background<'a> {
         };
         let [from, to] =
             [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |node| self.names.node(node)));
-        self.losses.push((parent_op(header.op), format!("the {what} from {from} to {to} is lost")));
+        self.losses.push((parent_op(header.op), format!("the {label} from {from} to {to} is lost")));
     }
 }
 
@@ -189,9 +194,9 @@ impl Observer for Background<'_> {
                 for operation in self.operations.iter_mut().filter(|operation| operation.op == parent_op(finished.op)) {
                     operation.ended = Some(now);
                 }
-                // A repair follows from the answers of a read, so it is told after them.
-                for place in self.repairs.drain(..) {
-                    self.happenings[place].at = now;
+                // A read repair results from the responses to a read, so it is reported after them.
+                for index in self.repairs.drain(..) {
+                    self.happenings[index].at = now;
                 }
             }
             Observation::StepBegins { step } => self.steps[step as usize] = now,

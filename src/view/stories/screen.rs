@@ -1,4 +1,5 @@
-//! The screen of an exhaustive check: the verdict, the first violating stories, the fewest faults, and what was tried.
+//! The text output of an exhaustive check: the verdict, the first counterexamples, the minimum fault counts, and what
+//! was tried.
 
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
@@ -9,11 +10,11 @@ use crate::trace::explain::with_and;
 use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
 use crate::view::omissions;
 
-/// The most stories that are told without `--details`.
+/// The maximum number of counterexamples narrated without `--details`.
 const TOLD: usize = 2;
 
-fn stories(number: u64) -> String {
-    format!("{} {}", with_commas(number), if number == 1 { "story" } else { "stories" })
+fn stories(count: u64) -> String {
+    format!("{} {}", with_commas(count), if count == 1 { "story" } else { "stories" })
 }
 
 pub(super) fn subject(property: &str, setting: &str) -> String {
@@ -25,11 +26,11 @@ impl StoryFinding {
         subject(&self.property, &self.setting)
     }
 
-    /// The finding in one sentence, without a full stop.
+    /// Formats the finding as one sentence, without a full stop.
     pub(in crate::view) fn sentence(&self) -> String {
         let subject = self.subject();
         match (self.faults, self.survives, &self.not_tested) {
-            (.., Some(why)) => format!("{subject} was not tested: {why}"),
+            (.., Some(reason)) => format!("{subject} was not tested: {reason}"),
             (Some(0), ..) => format!("{subject} is violated without any fault"),
             (Some(1), ..) => format!("1 fault violates {subject}, and no story without one does"),
             (Some(faults), ..) => format!("{faults} faults violate {subject}, and no story with {} does", faults - 1),
@@ -45,7 +46,7 @@ impl StoryFinding {
         numbered(&self.steps).into_iter().chain(cause).chain(repeat).collect()
     }
 
-    /// The fewest faults, as a table has them.
+    /// Formats the minimum number of faults as a table cell.
     pub(in crate::view) fn cell(&self) -> String {
         let sign = if self.status == Status::Passed { String::new() } else { format!("{} ", mark(self.status)) };
         sign + &match (self.faults, self.survives) {
@@ -58,18 +59,18 @@ impl StoryFinding {
 }
 
 impl Report {
-    /// The verdict in one sentence.
+    /// Formats the verdict as one sentence.
     pub(in crate::view) fn answer(&self) -> String {
         let status = self.status();
-        let left_out = self.omissions();
-        match omissions::inconclusive(left_out) {
-            Some(why)
+        let omitted = self.omissions();
+        match omissions::inconclusive(omitted) {
+            Some(reason)
                 if status == Status::Inconclusive && self.findings.iter().all(|finding| finding.status != status) =>
             {
-                format!("Inconclusive: {why}.")
+                format!("Inconclusive: {reason}.")
             }
             _ if status == Status::Passed => {
-                format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(left_out))
+                format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(omitted))
             }
             _ if !self.unfinished.is_empty() => {
                 let properties = truncated_list(self.unfinished.iter().map(String::as_str), 8);
@@ -129,40 +130,42 @@ impl Report {
         }
     }
 
-    /// The violating stories: those that fail the check first, and among them those with the fewest faults.
+    /// Returns the findings with a counterexample. Those that fail the check come first, then those of named
+    /// properties, then those with fewest faults.
     pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
-        let mut all: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
-        crate::kernel::sort::by_key(&mut all, |finding| {
+        let mut violations: Vec<_> = self.findings.iter().filter(|finding| finding.faults.is_some()).collect();
+        crate::kernel::sort::by_key(&mut violations, |finding| {
             (finding.status != Status::Violated, !finding.is_named, finding.faults)
         });
-        all
+        violations
     }
 
     pub fn text(&self, has_details: bool) -> String {
-        let answer = self.answer();
-        let all = self.violations();
-        let mut lines = wrapped("", &format!("{} {answer}", mark(self.status())));
+        let verdict = self.answer();
+        let violations = self.violations();
+        let mut lines = wrapped("", &format!("{} {verdict}", mark(self.status())));
         lines.extend(omissions::sentences(self.omissions()).iter().flat_map(|text| wrapped("  ! ", text)));
-        let is_due = |finding: &&&StoryFinding| {
-            has_details || finding.status == Status::Violated || finding.is_named && all.len() == 1
+        let should_narrate = |finding: &&&StoryFinding| {
+            has_details || finding.status == Status::Violated || finding.is_named && violations.len() == 1
         };
-        let told: Vec<_> = all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }).collect();
-        for finding in &told {
-            if !answer.contains(&finding.sentence()) {
+        let narrated: Vec<_> =
+            violations.iter().take_while(should_narrate).take(if has_details { usize::MAX } else { TOLD }).collect();
+        for finding in &narrated {
+            if !verdict.contains(&finding.sentence()) {
                 let sign = if finding.status == Status::Violated { "✗" } else { "Seen:" };
                 lines.extend(wrapped("", &format!("{sign} {}.", finding.sentence())));
             }
             lines.extend(finding.story_lines());
         }
         let mut table = self.table();
-        if told.len() < all.len() {
+        if narrated.len() < violations.len() {
             table.push("--details tells each story.".into());
         }
         let text = paragraphs([lines, table, self.scope()]);
         text.lines().map(|line| format!("{}\n", escape_control_chars(line))).collect()
     }
 
-    /// The fewest faults, with a row for each setting and a column for each property if that fits.
+    /// Formats the minimum fault counts, with a row per setting and a column per property if that fits.
     fn table(&self) -> Vec<String> {
         let shown: Vec<_> = self.findings.iter().filter(|finding| finding.is_of_interest).collect();
         if shown.len() < 2 {
@@ -175,8 +178,8 @@ impl Report {
             }
         }
 
-        let head: Vec<_> = [""].iter().chain(&properties).map(ToString::to_string).collect();
-        let mut rows = vec![head];
+        let header: Vec<_> = [""].iter().chain(&properties).map(ToString::to_string).collect();
+        let mut rows = vec![header];
         for findings in shown.chunk_by(|finding, next| finding.setting == next.setting) {
             let mut row = vec![findings[0].setting.clone()];
             for property in &properties {
@@ -196,7 +199,7 @@ impl Report {
         [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
     }
 
-    /// What was tried, and what was not.
+    /// Describes what was and was not tried.
     pub(in crate::view) fn scope(&self) -> Vec<String> {
         let keys = match self.keys.first() {
             Some(owners) if self.keys.len() == 1 => format!("one key (owned by {})", with_and(owners.clone())),
@@ -216,7 +219,7 @@ impl Report {
     }
 }
 
-/// Lines whose first cells are aligned to the left, and the others to the right.
+/// Formats rows with the first column left-aligned and the others right-aligned.
 fn aligned(rows: Vec<Vec<String>>) -> Vec<String> {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<_> = (0..rows[0].len()).map(width).collect();

@@ -1,4 +1,4 @@
-//! Tells a story in sentences.
+//! Narrates a counterexample as a list of sentences.
 
 use super::background::{Background, Timed};
 use crate::kernel::sort;
@@ -17,10 +17,10 @@ use crate::scenario::spec::Spec;
 use crate::trace::explain::{WriteTracker, with_and};
 use crate::trace::verb;
 
-/// Runs a violating story once more. Returns what happens in it, and the cause of the violation if that is known.
+/// Replays a counterexample. Returns its events as sentences, and the cause of the violation if it is known.
 pub(super) fn told(
     scope: &Scope,
-    story: &Story,
+    execution: &Story,
     spec: &Spec,
     goal: &Goal,
 ) -> Result<(Vec<String>, Option<String>), InputError> {
@@ -28,76 +28,76 @@ pub(super) fn told(
     let config = scope.config_of(spec)?;
     let key = config.keys.id(KEY);
     let mut tracker = WriteTracker::new(&config, key);
-    let mut background = Background::new(&config, key);
+    let mut observer = Background::new(&config, key);
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
-    let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker, &mut background]);
+    let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker, &mut observer]);
     let site = run.end.violations.get(property.name());
     let cause = site.and_then(|site| tracker.explain(property, site));
-    let mut steps = own_steps(scope, story, spec, &background, tracker.told());
-    // What follows a stale read does not explain it.
-    let last_read = if goal.is_of_reads() { background.operations.last().map(|read| read.began) } else { None };
+    let mut steps = own_steps(scope, execution, spec, &observer, tracker.told());
+    // Events after a stale read do not explain it.
+    let last_read = if goal.is_of_reads() { observer.operations.last().map(|read| read.began) } else { None };
     let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
-    steps.extend(
-        background
-            .happenings
-            .iter()
-            .filter(|happening| happening.at <= until)
-            .map(|happening| (happening.at, happening.sentence())),
-    );
+    steps
+        .extend(observer.happenings.iter().filter(|event| event.at <= until).map(|event| (event.at, event.sentence())));
     sort::by_key(&mut steps, |(at, _)| *at);
     Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause)))
 }
 
-/// The choices and the operations of a story, with their times. `operations` says what each of them has done.
+/// Describes the choices and operations of an execution, with their times. `operations` describes the result of each
+/// operation.
 fn own_steps(
     scope: &Scope,
-    story: &Story,
+    execution: &Story,
     spec: &Spec,
-    seen: &Background<'_>,
+    observer: &Background<'_>,
     operations: Vec<String>,
 ) -> Vec<(SimTime, String)> {
     let mut faults =
-        spec.script.iter().zip(&seen.steps).filter(|(step, _)| !step.action.is_operation()).map(|(_, at)| *at);
-    let mut operations = operations.into_iter().zip(&seen.operations);
+        spec.script.iter().zip(&observer.steps).filter(|(step, _)| !step.action.is_operation()).map(|(_, at)| *at);
+    let mut operations = operations.into_iter().zip(&observer.operations);
     let mut steps = Vec::new();
     let mut now = SimTime::ZERO;
     let mut meanwhile = "";
-    let participants = &scope.cases[story.case].participants;
-    let copies: usize = participants.iter().map(|participant| participant.copies).sum();
-    for (place, participant) in participants.iter().enumerate().filter(|(_, participant)| participant.copies > 1) {
+    let participants = &scope.cases[execution.case].participants;
+    let replicas: usize = participants.iter().map(|participant| participant.copies).sum();
+    for (position, participant) in participants.iter().enumerate().filter(|(_, participant)| participant.copies > 1) {
         steps.push((
             now,
-            format!("{} has {} of the {copies} replicas of {KEY}.", scope.name(story.case, place), participant.copies),
+            format!(
+                "{} has {} of the {replicas} replicas of {KEY}.",
+                scope.name(execution.case, position),
+                participant.copies
+            ),
         ));
     }
-    for (number, phase) in story.phases.iter().enumerate() {
+    for (index, phase) in execution.phases.iter().enumerate() {
         for choice in phase.in_order() {
             let began = faults.by_ref().take(usize::from(choice.is_a_step())).fold(now, SimTime::max);
-            let Some(sentence) = sentence(scope, story, number, choice) else { continue };
+            let Some(sentence) = sentence(scope, execution, index, choice) else { continue };
             now = began;
             steps.push((now, sentence));
         }
         let Some((operation, via)) = phase.operation else { continue };
-        let Some((told, &Timed { op, began, ended })) = operations.next() else { break };
+        let Some((description, &Timed { op, began, ended })) = operations.next() else { break };
         now = now.max(began);
         let lost: Vec<_> =
-            seen.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, words)| words.clone()).collect();
+            observer.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, text)| text.clone()).collect();
         if !lost.is_empty() {
             steps.push((now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost))));
         }
-        // What happens during an operation comes before its result.
+        // Events during an operation are listed before its result.
         now = if operation.next == Next::AfterIt { ended.unwrap_or(now) } else { now };
-        let remarks = remarks(scope, story, phase);
+        let remarks = remarks(scope, execution, phase);
         steps.push((
             now,
             match operation.next {
                 Next::WhileUnderWay => format!(
-                    "{} begins a {} through {}{remarks}. Only after the following reads, {told}.",
+                    "{} begins a {} through {}{remarks}. Only after the following reads, {description}.",
                     operation.client.name(),
                     verb(operation.kind),
-                    scope.name(story.case, via)
+                    scope.name(execution.case, via)
                 ),
-                _ => format!("{meanwhile}{told}{remarks}."),
+                _ => format!("{meanwhile}{description}{remarks}."),
             },
         ));
         meanwhile = if operation.next == Next::WithIt { "Meanwhile " } else { "" };
@@ -105,22 +105,23 @@ fn own_steps(
     steps
 }
 
-fn names(scope: &Scope, story: &Story, phase: &Phase, test: impl Fn(Choice) -> bool) -> Vec<String> {
+fn names(scope: &Scope, execution: &Story, phase: &Phase, test: impl Fn(Choice) -> bool) -> Vec<String> {
     let mut nodes: Vec<_> =
         phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()).collect();
     sort::ascending(&mut nodes);
-    nodes.into_iter().map(|node| scope.name(story.case, node).into()).collect()
+    nodes.into_iter().map(|node| scope.name(execution.case, node).into()).collect()
 }
 
-/// The choices of an operation that are no faults, as further clauses.
-fn remarks(scope: &Scope, story: &Story, phase: &Phase) -> String {
+/// Describes the non-fault choices of an operation, as clauses to append to its sentence.
+fn remarks(scope: &Scope, execution: &Story, phase: &Phase) -> String {
     let legs =
         [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];
     let mut remarks = String::new();
-    for (leg, words) in legs {
-        let nodes = names(scope, story, phase, |choice| matches!(choice, Choice::Late(late_leg, _) if late_leg == leg));
+    for (leg, label) in legs {
+        let nodes =
+            names(scope, execution, phase, |choice| matches!(choice, Choice::Late(late_leg, _) if late_leg == leg));
         if !nodes.is_empty() {
-            remarks += &format!("; the {words} {} is late", with_and(nodes));
+            remarks += &format!("; the {label} {} is late", with_and(nodes));
         }
     }
     if phase.choices.contains(&Choice::NoRepair) {
@@ -129,21 +130,21 @@ fn remarks(scope: &Scope, story: &Story, phase: &Phase) -> String {
     remarks
 }
 
-fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Option<String> {
-    let name = choice.node().map_or("", |node| scope.name(story.case, node));
-    let scripted = story.phases[phase].operation.map(|(operation, _)| operation);
+fn sentence(scope: &Scope, execution: &Story, phase: usize, choice: Choice) -> Option<String> {
+    let name = choice.node().map_or("", |node| scope.name(execution.case, node));
+    let scripted = execution.phases[phase].operation.map(|(operation, _)| operation);
     let operation = scripted.map_or("", |operation| verb(operation.kind));
     Some(match choice {
         Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return None,
         Choice::Late(..) | Choice::Lost(..) | Choice::Unconfirmed(_) | Choice::StaysOut(_) => return None,
         Choice::Out { node, how, onset } => {
-            let end = story.end_of_outage(phase, node).map(|gap| gap.at);
-            let word = |later: &Arc<Phase>| match later.operation {
+            let end = execution.end_of_outage(phase, node).map(|gap| gap.at);
+            let phase_label = |later: &Arc<Phase>| match later.operation {
                 Some((operation, _)) => Some(verb(operation.kind).to_string()),
                 None => later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
             };
-            let during = story.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
-            let during = with_and(during.filter_map(word).collect());
+            let during = execution.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
+            let during = with_and(during.filter_map(phase_label).collect());
             let (state, after) = match how {
                 Outage::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
                 Outage::Down(DiskFate::TailLost) => {
@@ -152,23 +153,27 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
                 Outage::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
                 Outage::Paused => (format!("{name} is paused"), ", and then handles what it was sent"),
                 Outage::CutOff => {
-                    let [far, near] = scope.sides(story, phase);
-                    let (few, many) = if near.len() < far.len() { (near, far) } else { (far, near) };
-                    let rest = if few.len() == 1 || many.len() > 4 { "the other nodes".into() } else { with_and(many) };
-                    (format!("A partition cuts {} off from {rest}", with_and(few)), "")
+                    let [far, near] = scope.sides(execution, phase);
+                    let (smaller, larger) = if near.len() < far.len() { (near, far) } else { (far, near) };
+                    let rest = if smaller.len() == 1 || larger.len() > 4 {
+                        "the other nodes".into()
+                    } else {
+                        with_and(larger)
+                    };
+                    (format!("A partition cuts {} off from {rest}", with_and(smaller)), "")
                 }
             };
-            let noticed = match onset {
+            let detection = match onset {
                 Onset::Sudden => "",
                 Onset::Noticed => "; the failure detector notices that beforehand",
                 Onset::PastHintWindow => "; by then that has lasted longer than the hint window",
             };
-            format!("{state} during the following {during}{after}{noticed}.")
+            format!("{state} during the following {during}{after}{detection}.")
         }
         Choice::Skew { node, is_ahead } => {
-            let whose = node.map_or(scripted?.client.name(), |_| name);
+            let owner = node.map_or(scripted?.client.name(), |_| name);
             format!(
-                "The clock of {whose} is {} {} during the following {operation}, and is then set right.",
+                "The clock of {owner} is {} {} during the following {operation}, and is then set right.",
                 span(scope.pace.skew),
                 if is_ahead { "ahead" } else { "behind" }
             )
@@ -183,6 +188,6 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             format!("{name} joins the ring without data.")
         }
         Choice::Join(_) => format!("{name} begins to join the ring."),
-        Choice::Wait(_) => format!("A wait of {} begins.", span(scope.wait_in(story, phase).unwrap_or_default())),
+        Choice::Wait(_) => format!("A wait of {} begins.", span(scope.wait_in(execution, phase).unwrap_or_default())),
     })
 }

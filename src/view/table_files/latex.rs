@@ -1,4 +1,5 @@
-//! A table as LaTeX. One that is too long or too wide for a page becomes several, which need no further package.
+//! Formats a table as LaTeX. A table too long or too wide for a page is split into several, which needs no extra
+//! package.
 
 use std::ops::Range;
 
@@ -8,47 +9,50 @@ use crate::plot::grids::Cell;
 use crate::plot::table::{Table, TableRow};
 use crate::scenario::text::escape_control_chars;
 
-/// With more columns of numbers, LaTeX has the intervals below the values, so that the table fits a page.
+/// With more value columns than this, intervals go below the values so that the table fits on a page.
 const SIDE_BY_SIDE_MAX: usize = 3;
-/// A heading in LaTeX is wrapped after about this many characters.
+/// Headings are wrapped after about this many characters.
 const HEADING: usize = 14;
-/// The page of the class `article`: its width, the lines of a table that leave room for its heading, and the characters
-/// in a line of a caption.
+/// Page dimensions of the `article` class: the text width, the table lines that fit below the table's heading, and
+/// the characters per caption line.
 const TEXT_WIDTH_PT: f64 = 345.0;
 const PAGE_LINES: usize = 38;
 const CAPTION_LINE: usize = 70;
 const COLUMN_GAP_PT: f64 = 12.0;
-/// A table that is so much wider than the text is still legible when it has shrunk.
+/// A table up to this many times the text width is still legible when scaled down to fit.
 const SHRINKING_MAX: f64 = 1.5;
 const FLOATS_MAX: usize = 16;
 
-/// `tabular`s with the rules of the package booktabs, each of which fits a page; with a caption, each within a `table`
-/// that shrinks it to the width of the text. `width` is that of the text in pixels, if it is known.
+/// Formats `table` as booktabs `tabular` environments that each fit on a page.
+///
+/// With a caption, each is wrapped in a `table` float and scaled down to the text width. `width` is the text width in
+/// pixels, if known.
 pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> String {
     let caption = escaped(&Vec::from_iter(caption(table)).join(" ")).replace(" \\%", "\\,\\%");
-    let room = width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { SHRINKING_MAX } else { 1.0 };
+    let max_width = width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { SHRINKING_MAX } else { 1.0 };
     let lines =
         PAGE_LINES.saturating_sub(if has_caption { caption.len() / CAPTION_LINE } else { 0 }).max(PAGE_LINES / 4);
-    let is_stacked = table.columns.len() > SIDE_BY_SIDE_MAX || width_pt(table, 0..table.columns.len(), false) > room;
+    let is_stacked =
+        table.columns.len() > SIDE_BY_SIDE_MAX || width_pt(table, 0..table.columns.len(), false) > max_width;
     let has_details = table.rows.iter().flat_map(|row| &row.cells).any(|cell| !cell.detail.is_empty());
-    let rows_max = if is_stacked && has_details { lines * 4 / 7 } else { lines };
-    let rows_each = table.rows.len().div_ceil(table.rows.len().div_ceil(rows_max).max(1)).max(1);
-    let blocks = blocks_of_columns(table, room, is_stacked);
+    let max_rows = if is_stacked && has_details { lines * 4 / 7 } else { lines };
+    let rows_per_part = table.rows.len().div_ceil(table.rows.len().div_ceil(max_rows).max(1)).max(1);
+    let blocks = blocks_of_columns(table, max_width, is_stacked);
     let parts = blocks.iter().flat_map(|columns| {
-        table.rows.chunks(rows_each).map(move |rows| tabular(table, rows, columns.clone(), is_stacked))
+        table.rows.chunks(rows_per_part).map(move |rows| tabular(table, rows, columns.clone(), is_stacked))
     });
     if !has_caption {
-        // A blank after the table would shift it off the centre.
+        // A space after the table would shift it off centre.
         return format!(
             "% Needs \\usepackage{{booktabs}}\n{}%\n",
             Vec::from_iter(parts).join("\\par\\medskip\\noindent\n")
         );
     }
-    let label = table.name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
-    let float = |(number, part): (usize, String)| {
-        // LaTeX holds only so many floats back.
-        let flush = if number > 0 && number % FLOATS_MAX == 0 { "\\clearpage\n" } else { "" };
-        let caption = match number {
+    let label = table.name.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+    let float = |(index, part): (usize, String)| {
+        // LaTeX can defer only a limited number of floats.
+        let flush = if index > 0 && index % FLOATS_MAX == 0 { "\\clearpage\n" } else { "" };
+        let caption = match index {
             0 => format!("\\caption{{{caption}}}\\label{{tab:{label}}}"),
             _ => format!("\\addtocounter{{table}}{{-1}}\\caption{{{} (continued).}}", escaped(&table.title)),
         };
@@ -58,11 +62,11 @@ pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> Str
     format!("% Needs \\usepackage{{booktabs,graphicx}}\n{}", String::from_iter(parts.enumerate().map(float)))
 }
 
-/// Splits the columns into as few blocks as fit `room`, each beside the labels of the rows.
-fn blocks_of_columns(table: &Table, room: f64, is_stacked: bool) -> Vec<Range<usize>> {
+/// Splits the columns into as few blocks as possible, each of which fits in `max_width` with the row labels.
+fn blocks_of_columns(table: &Table, max_width: f64, is_stacked: bool) -> Vec<Range<usize>> {
     let mut blocks: Vec<Range<usize>> = Vec::new();
     for column in 0..table.columns.len() {
-        match blocks.last_mut().filter(|block| width_pt(table, block.start..column + 1, is_stacked) <= room) {
+        match blocks.last_mut().filter(|block| width_pt(table, block.start..column + 1, is_stacked) <= max_width) {
             Some(block) => block.end += 1,
             None => blocks.push(column..column + 1),
         }
@@ -70,7 +74,7 @@ fn blocks_of_columns(table: &Table, room: f64, is_stacked: bool) -> Vec<Range<us
     blocks
 }
 
-/// About how wide the labels and these columns are in a text of 10 pt.
+/// Estimates the width of the row labels and `columns` in a 10 pt document.
 fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     let mut width = 0.0;
     for (index, key) in table.label_headings.iter().enumerate() {
@@ -83,7 +87,7 @@ fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
     width
 }
 
-// Our font is wider than LaTeX's, whose intervals have 7 pt.
+// Our font is wider than LaTeX's, so these sizes stand for 10 pt text and 7 pt intervals.
 const NORMAL_FONT_PT: f64 = 8.8;
 const SMALL_FONT_PT: f64 = 6.6;
 
@@ -102,10 +106,10 @@ fn cell_width_pt(cell: &Cell, is_stacked: bool) -> f64 {
     }
 }
 
-/// `is_stacked` puts the intervals below the values.
+/// Formats one `tabular` environment. `is_stacked` puts the intervals below the values.
 fn tabular(table: &Table, rows: &[TableRow], columns: Range<usize>, is_stacked: bool) -> String {
     let line = |cells: Vec<String>| format!("{} \\\\\n", cells.join(" & ").trim());
-    let small = |cell: &Cell, [open, close]: [&str; 2]| match &cell.detail[..] {
+    let format_detail = |cell: &Cell, [open, close]: [&str; 2]| match &cell.detail[..] {
         "" => String::new(),
         detail => format!("{{\\scriptsize {open}{}{close}}}", escaped(detail)),
     };
@@ -122,21 +126,23 @@ fn tabular(table: &Table, rows: &[TableRow], columns: Range<usize>, is_stacked: 
         let labels = labels.iter().map(|label| escaped(label));
         let values = cells.iter().map(|cell| escaped(&cell.text));
         if !is_stacked {
-            let both =
-                values.zip(cells).map(|(value, cell)| format!("{value} {}", small(cell, ["(", ")"])).trim().into());
-            text += &line(labels.chain(both).collect());
+            let combined = values
+                .zip(cells)
+                .map(|(value, cell)| format!("{value} {}", format_detail(cell, ["(", ")"])).trim().into());
+            text += &line(labels.chain(combined).collect());
         } else if cells.iter().all(|cell| cell.detail.is_empty()) {
             text += &line(labels.chain(values).collect());
         } else {
             text += &line(labels.clone().chain(values).collect()).replace("\\\\\n", "\\\\[-0.7ex]\n");
-            text +=
-                &line(labels.map(|_| String::new()).chain(cells.iter().map(|cell| small(cell, ["", ""]))).collect());
+            text += &line(
+                labels.map(|_| String::new()).chain(cells.iter().map(|cell| format_detail(cell, ["", ""]))).collect(),
+            );
         }
     }
     text + "\\bottomrule\n\\end{tabular}"
 }
 
-/// A heading is wrapped at blanks, and the path of a field at its dots.
+/// Wraps a heading at spaces, or at dots if it is a field path.
 fn heading_lines(text: &str) -> Vec<String> {
     let is_path = !text.contains(' ');
     let mut lines: Vec<String> = Vec::new();
@@ -156,7 +162,7 @@ fn heading(text: &str, alignment: char) -> String {
     }
 }
 
-/// Characters that pdfLaTeX has only in formulas, with the names of their commands.
+/// Characters that pdfLaTeX supports only in math mode, with the names of their commands.
 const SYMBOLS: [(&str, &str); 2] = [
     (
         "αβγδεζηθικλμνξπρστυφχψω",
@@ -168,7 +174,7 @@ const SYMBOLS: [(&str, &str); 2] = [
     ),
 ];
 
-/// Escapes a text for any engine and font encoding of LaTeX.
+/// Escapes text so that it works with any LaTeX engine and font encoding.
 fn escaped(text: &str) -> String {
     // Two hyphens would become one dash.
     String::from_iter(escape_control_chars(text).chars().map(escaped_character))
@@ -196,6 +202,6 @@ fn escaped_character(character: char) -> String {
 
 fn symbol(character: char) -> Option<String> {
     let mut symbols = SYMBOLS.iter().flat_map(|(characters, names)| characters.chars().zip(names.split(' ')));
-    let (_, name) = symbols.find(|(known, _)| *known == character)?;
+    let (_, name) = symbols.find(|(candidate, _)| *candidate == character)?;
     Some(format!("$\\{name}$"))
 }

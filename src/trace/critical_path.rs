@@ -1,4 +1,4 @@
-//! The lines that say where an operation spent its time.
+//! Trace lines that break an operation's latency down along its critical path.
 
 use std::cmp::Reverse;
 
@@ -13,7 +13,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 
 impl Trace<'_> {
-    /// Makes the trace follow each successful operation with its critical path.
+    /// Enables critical path lines after each successful operation.
     pub(crate) fn explain_latencies(&mut self) {
         self.paths = Some(CriticalPaths::new(self.names.config));
     }
@@ -27,7 +27,7 @@ impl Trace<'_> {
 
         let mut lines = Vec::new();
         for segment in paths.latest() {
-            // The lines of messages already have their network delays.
+            // Message lines already show the network delays.
             let is_network = matches!(
                 segment.component,
                 Component::ClientNetwork | Component::LocalNetwork | Component::CrossRegionNetwork
@@ -47,12 +47,13 @@ impl Trace<'_> {
     fn wait_text(&self, segment: &Segment) -> Text {
         let component = segment.component.name();
         let node = segment.node.map(|node| self.names.node(node));
-        let place = node.as_ref().map_or(String::new(), |node| format!(" {} {node}", segment.component.preposition()));
+        let location =
+            node.as_ref().map_or(String::new(), |node| format!(" {} {node}", segment.component.preposition()));
         let from_ms = segment.from.as_ms();
         let duration_ms = segment.duration().as_ms();
 
         let text = format!(
-            "critical path: {component}{place}, {} ms from {} ms",
+            "critical path: {component}{location}, {} ms from {} ms",
             milliseconds(segment.duration().0),
             milliseconds(segment.from.0)
         );
@@ -66,11 +67,12 @@ impl Trace<'_> {
     }
 }
 
-/// Truncates to microseconds, like the other times of a trace.
+/// Formats nanoseconds as milliseconds, truncated to microseconds like the other times in a trace.
 fn milliseconds(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }
 
+/// Formats the latency as a sum of its components, largest first.
 fn sum_text(path: &[Segment]) -> Text {
     let mut times = Vec::from_iter(time_by_component(path));
     sort::by_key(&mut times, |(_, time)| Reverse(*time));

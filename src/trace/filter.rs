@@ -29,9 +29,9 @@ pub enum Kind {
     Detector,
     /// Nodes join or leave, other nodes learn of the change, and ranges move.
     Membership,
-    /// Steps of the script, faults, and nodes going down and up.
+    /// Script steps, faults, and nodes going down or coming back up.
     Faults,
-    /// Gossip, probes, anti-entropy and range transfer on the wire.
+    /// Gossip, probe, anti-entropy and range transfer messages.
     Background,
 }
 
@@ -48,14 +48,17 @@ impl Kind {
         Kind::Background,
     ];
 
+    /// Parses the name of a kind.
+    ///
     /// # Errors
-    /// Fails for an unknown name, and suggests the nearest.
+    /// Fails if the name is unknown. The message suggests the closest match.
     pub fn from_name(name: &str) -> Result<Kind, String> {
         let found = Kind::ALL.iter().find(|kind| kind.name() == name);
         let hint = || suggestion(name, Kind::ALL.iter().map(|kind| kind.name()));
         found.copied().ok_or_else(|| format!("no such kind{}", hint()))
     }
 
+    /// Returns the name used on the command line and in JSON output.
     pub const fn name(self) -> &'static str {
         match self {
             Kind::Operations => "operations",
@@ -71,12 +74,12 @@ impl Kind {
     }
 }
 
-/// Selects events by the names used in the scenario. An empty list filters nothing.
+/// Selects events by the names used in the scenario. An empty list imposes no restriction.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct TraceFilter {
     pub keys: Vec<String>,
     pub nodes: Vec<String>,
-    /// Operations: names of steps, or like `users/2#17`.
+    /// Step names, or operation names such as `users/2#17`.
     pub ops: Vec<String>,
     pub kinds: Vec<Kind>,
     pub from: Option<SimTime>,
@@ -85,7 +88,7 @@ pub struct TraceFilter {
     pub all: bool,
 }
 
-/// A [`TraceFilter`] whose names are resolved to the ids of one run.
+/// A [`TraceFilter`] with its names resolved to the IDs of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Filter {
     asked: TraceFilter,
@@ -94,7 +97,7 @@ pub(super) struct Filter {
     ops: BTreeSet<OpSelector>,
 }
 
-/// The properties of a line by which the filter selects it.
+/// The attributes of a line that the filter matches against.
 #[derive(Clone, Debug)]
 pub(super) struct LineTags {
     pub kind: Kind,
@@ -104,7 +107,7 @@ pub(super) struct LineTags {
     pub detail: bool,
     /// Whether the line concerns the whole run, and is shown whichever key or operation is selected.
     pub frame: bool,
-    /// The keys that the line names. The key of its operation is implied.
+    /// The keys that the line mentions. The key of its operation is implied.
     pub keys: SmallVec<[KeyId; 2]>,
     pub nodes: SmallVec<[NodeId; 3]>,
     pub op: Option<OpId>,
@@ -139,13 +142,13 @@ impl LineTags {
 }
 
 impl Filter {
-    pub fn new(asked: &TraceFilter, config: &RunConfig) -> Result<Filter, InputError> {
+    pub fn new(filter: &TraceFilter, config: &RunConfig) -> Result<Filter, InputError> {
         let names = TraceFormatter { config };
         Ok(Filter {
-            keys: asked.keys.iter().map(|name| names.parse_key(name)).collect::<Result<_, _>>()?,
-            nodes: asked.nodes.iter().map(|name| names.parse_node(name)).collect::<Result<_, _>>()?,
-            ops: asked.ops.iter().map(|name| names.parse_op(name)).collect::<Result<_, _>>()?,
-            asked: asked.clone(),
+            keys: filter.keys.iter().map(|name| names.parse_key(name)).collect::<Result<_, _>>()?,
+            nodes: filter.nodes.iter().map(|name| names.parse_node(name)).collect::<Result<_, _>>()?,
+            ops: filter.ops.iter().map(|name| names.parse_op(name)).collect::<Result<_, _>>()?,
+            asked: filter.clone(),
         })
     }
 
@@ -153,43 +156,42 @@ impl Filter {
         !self.nodes.is_empty()
     }
 
-    /// The selected keys; `None` if all are.
+    /// Returns the selected keys, or `None` if all keys are selected.
     pub fn keys(&self) -> Option<BTreeSet<KeyId>> {
         if self.keys.is_empty() { None } else { Some(self.keys.iter().copied().collect()) }
     }
 
-    /// Whether a line is shown.
-    pub fn wants(&self, now: SimTime, about: &LineTags, recent: &Recent) -> bool {
+    /// Returns whether a line with these tags is shown.
+    pub fn wants(&self, now: SimTime, tags: &LineTags, recent: &Recent) -> bool {
         self.asked.from.is_none_or(|from| now >= from)
             && self.asked.to.is_none_or(|to| now <= to)
-            && self.wants_kind(about)
+            && self.wants_kind(tags)
             && (self.nodes.is_empty()
-                || (about.frame && about.nodes.is_empty())
-                || about.nodes.iter().any(|node| self.nodes.contains(node)))
-            && (self.keys.is_empty() || about.frame || self.wants_keys(about, recent))
-            && (self.ops.is_empty() || about.frame || about.op.is_some_and(|op| self.wants_op(op, recent)))
+                || (tags.frame && tags.nodes.is_empty())
+                || tags.nodes.iter().any(|node| self.nodes.contains(node)))
+            && (self.keys.is_empty() || tags.frame || self.wants_keys(tags, recent))
+            && (self.ops.is_empty() || tags.frame || tags.op.is_some_and(|op| self.wants_op(op, recent)))
     }
 
-    fn wants_kind(&self, about: &LineTags) -> bool {
+    fn wants_kind(&self, tags: &LineTags) -> bool {
         let TraceFilter { kinds, all, .. } = &self.asked;
-        let is_asked =
-            if kinds.is_empty() { *all || about.kind != Kind::Background } else { kinds.contains(&about.kind) };
-        is_asked && (*all || !about.detail)
+        let is_selected =
+            if kinds.is_empty() { *all || tags.kind != Kind::Background } else { kinds.contains(&tags.kind) };
+        is_selected && (*all || !tags.detail)
     }
 
-    /// Whether the filter selects this key.
     pub fn has_key(&self, key: KeyId) -> bool {
         self.keys.is_empty() || self.keys.contains(&key)
     }
 
-    /// Whether this kind of line is shown at all.
+    /// Returns whether lines of this kind are shown at all.
     pub fn shows(&self, kind: Kind) -> bool {
         self.wants_kind(&LineTags::new(kind, ""))
     }
 
-    fn wants_keys(&self, about: &LineTags, recent: &Recent) -> bool {
-        about.keys.iter().any(|key| self.keys.contains(key))
-            || about.op.and_then(|op| recent.key(op)).is_some_and(|key| self.keys.contains(&key))
+    fn wants_keys(&self, tags: &LineTags, recent: &Recent) -> bool {
+        tags.keys.iter().any(|key| self.keys.contains(key))
+            || tags.op.and_then(|op| recent.key(op)).is_some_and(|key| self.keys.contains(&key))
     }
 
     fn wants_op(&self, op: OpId, recent: &Recent) -> bool {

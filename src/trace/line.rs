@@ -1,4 +1,4 @@
-//! One line of a trace, for people or for programs.
+//! Trace lines: their text and JSON formats, and the output queue.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -15,7 +15,7 @@ use dynamo_sim_data::narration::formatting::format_trace_line;
 pub struct Lines(Rc<RefCell<VecDeque<String>>>);
 
 impl Lines {
-    /// Takes the oldest line from the queue.
+    /// Removes and returns the oldest line.
     pub fn take(&self) -> Option<String> {
         self.0.borrow_mut().pop_front()
     }
@@ -25,7 +25,7 @@ impl Lines {
     }
 }
 
-/// How lines are written.
+/// The output format of a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Style {
     /// Columns for the time, the actor, the operation and the event.
@@ -35,13 +35,13 @@ pub enum Style {
 }
 
 impl Style {
-    /// The fields of a frequent line, unless this style has no use for them.
-    pub(super) fn fields(self, make: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
-        if self == Style::Json { make() } else { Vec::new() }
+    /// Builds the JSON fields of a line, or returns none for text output. This saves work on frequent lines.
+    pub(super) fn fields(self, build: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
+        if self == Style::Json { build() } else { Vec::new() }
     }
 }
 
-/// One line before it is written.
+/// A trace line before it is rendered.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
     pub at: SimTime,
@@ -49,10 +49,10 @@ pub(super) struct Line {
     pub event: &'static str,
     /// The display name of the node or client that acts.
     pub who: String,
-    /// The operation, if it belongs to one.
+    /// The name of the operation that the line belongs to, if any.
     pub op: Option<String>,
     pub text: String,
-    /// Further fields for JSON output.
+    /// Additional fields for JSON output.
     pub fields: Vec<(&'static str, Json)>,
 }
 
@@ -64,23 +64,23 @@ pub(super) struct Columns {
 }
 
 impl Line {
-    pub fn write(self, style: Style, columns: Columns) -> String {
+    pub fn write(self, style: Style, widths: Columns) -> String {
         match style {
             Style::Text => format_trace_line(
                 self.at,
-                [(&self.who, columns.who), (self.op.as_deref().unwrap_or(""), columns.op)],
+                [(&self.who, widths.who), (self.op.as_deref().unwrap_or(""), widths.op)],
                 &self.text,
             ),
             Style::Json => {
-                let begins = [
+                let leading_fields = [
                     ("at_ms", json!(self.at.as_ms())),
                     ("kind", json!(self.kind.name())),
                     ("event", json!(self.event)),
                 ];
                 // The operation column of a fault holds its step, which has its own field in JSON.
                 let op = if self.kind == Kind::Faults { None } else { self.op.map(|op| ("op", json!(op))) };
-                let ends = op.into_iter().chain([("text", json!(self.text))]);
-                begins.into_iter().chain(self.fields).chain(ends).collect::<Json>().to_string()
+                let trailing_fields = op.into_iter().chain([("text", json!(self.text))]);
+                leading_fields.into_iter().chain(self.fields).chain(trailing_fields).collect::<Json>().to_string()
             }
         }
     }

@@ -1,5 +1,7 @@
-//! The lines that show how acknowledged writes were lost. Only a finished run tells which writes are lost, so these
-//! lines come from a recording and are merged into the trace by time.
+//! Trace lines that show how acknowledged writes were lost.
+//!
+//! Which writes are lost is known only after the run, so these lines come from a recording and are merged into the
+//! trace by time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,32 +20,32 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 #[derive(Clone, Debug)]
 pub(crate) struct Loss {
     at: SimTime,
-    /// The node that loses its copy; `None` for the loss of the write itself.
+    /// The node that loses its copy, or `None` for the loss of the write itself.
     node: Option<NodeId>,
     key: KeyId,
     version: Version,
     operation: String,
 }
 
-/// The losses of the lost writes among `finds`, in the order of time.
-pub(super) fn losses(finds: &[Find], recording: &Recording, names: TraceFormatter<'_>) -> Vec<Loss> {
+/// Returns the loss events of the lost writes among `highlights`, in chronological order.
+pub(super) fn losses(highlights: &[Find], recording: &Recording, names: TraceFormatter<'_>) -> Vec<Loss> {
     let mut by_version = BTreeMap::new();
-    for find in finds.iter().filter(|find| find.kind == FindKind::LostWrite) {
-        let write = &recording.operations[find.operation as usize];
+    for highlight in highlights.iter().filter(|highlight| highlight.kind == FindKind::LostWrite) {
+        let write = &recording.operations[highlight.operation as usize];
         for &index in &write.made {
             let version = recording.versions[index as usize].version.clone();
             let operation = names.op(write.id, write.step);
-            by_version.insert(index, Loss { at: find.at, node: None, key: find.key, version, operation });
+            by_version.insert(index, Loss { at: highlight.at, node: None, key: highlight.key, version, operation });
         }
     }
 
     let keys = BTreeSet::from_iter(by_version.values().map(|loss| loss.key));
     let mut losses = Vec::new();
-    let mut held = BTreeMap::new();
+    let mut previous = BTreeMap::new();
     for stored in recording.stored.iter().filter(|stored| keys.contains(&stored.key)) {
         let after: Vec<_> = stored.versions.iter().filter_map(|version| recording.index_of(version)).collect();
-        let before = held.insert((stored.node, stored.key), after.clone()).unwrap_or_default();
-        // A write that replaces the copy has a line of its own.
+        let before = previous.insert((stored.node, stored.key), after.clone()).unwrap_or_default();
+        // A write that replaces the copy has its own line.
         if stored.by.is_some() {
             continue;
         }
@@ -54,7 +56,7 @@ pub(super) fn losses(finds: &[Find], recording: &Recording, names: TraceFormatte
         }
     }
 
-    // Two coordinators may have made two versions of one write.
+    // Two coordinators may have created two versions of one write. Report the write only once.
     let mut operations = BTreeSet::new();
     for (index, loss) in by_version {
         if operations.insert(recording.versions[index as usize].operation) {
@@ -66,7 +68,7 @@ pub(super) fn losses(finds: &[Find], recording: &Recording, names: TraceFormatte
 }
 
 impl Trace<'_> {
-    /// Emits the losses before `now`, so that each follows the events of its instant, which have caused it.
+    /// Emits the losses strictly before `now`, so that each loss follows the same-instant events that caused it.
     pub(super) fn emit_losses_before(&mut self, now: SimTime) {
         while self.losses.front().is_some_and(|loss| loss.at < now)
             && let Some(loss) = self.losses.pop_front()
@@ -81,7 +83,7 @@ impl Trace<'_> {
         let key = self.names.key(loss.key);
         let write = format!("{key} = {}", self.names.version(&loss.version));
         let mut fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(&loss.version)))];
-        let (tags, who, text) = match loss.node {
+        let (tags, actor, text) = match loss.node {
             Some(node) => {
                 let name = self.names.node(node);
                 fields.push(("node", json!(name)));
@@ -90,6 +92,6 @@ impl Trace<'_> {
             None => (LineTags::new(Kind::Operations, "write_lost"), "run".into(), format!("{write} is LOST")),
         };
         // The operation was selected, but may be too old for the filter to recognise it.
-        self.emit_line(loss.at, &tags.frame(), who, Some(loss.operation), (text, fields));
+        self.emit_line(loss.at, &tags.frame(), actor, Some(loss.operation), (text, fields));
     }
 }

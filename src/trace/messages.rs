@@ -15,14 +15,14 @@ use crate::node::message::Message;
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
 use dynamo_sim_data::narration::formatting::{drop_reason_keyword, drop_reason_label, format_instant};
 
-/// The key that identifies a message in flight.
+/// Identifies an in-flight message by receiver, sender, operation, attempt, leg and send time.
 pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);
 
 fn waiting(header: Header, sent_at: SimTime) -> Waiting {
     (header.to.0, header.from.0, header.op, header.attempt, header.leg, sent_at)
 }
 
-/// The kind of line that a message makes.
+/// Returns the event kind that lines about this message type belong to.
 pub(super) fn kind_of(leg: Leg) -> Kind {
     match leg.class() {
         TrafficClass::Foreground => Kind::Messages,
@@ -32,7 +32,7 @@ pub(super) fn kind_of(leg: Leg) -> Kind {
     }
 }
 
-/// The keys that a message names.
+/// Returns the keys that a message mentions.
 pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
     match message {
         Message::Get { key, .. }
@@ -64,69 +64,70 @@ pub(crate) fn keys_of(message: &Message) -> SmallVec<[KeyId; 2]> {
 }
 
 impl Trace<'_> {
-    /// The filter tags of a line about a message.
+    /// Returns the filter tags for a line about a message.
     fn about_message(&self, event: &'static str, header: Header, message: &Message) -> LineTags {
         let op = if !header.op.is_background() { Some(header.op) } else { None };
-        let mut about = LineTags::new(kind_of(header.leg), event).op(op);
-        about.keys = keys_of(message);
+        let mut tags = LineTags::new(kind_of(header.leg), event).op(op);
+        tags.keys = keys_of(message);
         if self.filter.selects_nodes() {
-            about.nodes.extend([header.from, header.to].into_iter().filter_map(|end| end.as_node()));
+            tags.nodes.extend([header.from, header.to].into_iter().filter_map(|endpoint| endpoint.as_node()));
         }
-        about
+        tags
     }
 
-    fn message_fields(&self, about: &LineTags, header: Header) -> (String, Vec<(&'static str, Json)>) {
+    /// Returns the actor column and, for JSON output, the fields of a line about a message.
+    fn message_fields(&self, tags: &LineTags, header: Header) -> (String, Vec<(&'static str, Json)>) {
         let names = self.names;
         let (from, to) = (names.endpoint(header.from), names.endpoint(header.to));
-        let who = format!("{from} -> {to}");
+        let actor = format!("{from} -> {to}");
         if self.style == Style::Text {
-            return (who, Vec::new());
+            return (actor, Vec::new());
         }
         let mut fields = vec![("from", json!(from)), ("to", json!(to)), ("leg", json!(header.leg.name()))];
-        match about.keys.as_slice() {
-            [] => fields.extend(about.op.and_then(|op| self.recent.key(op)).map(|key| ("key", json!(names.key(key))))),
+        match tags.keys.as_slice() {
+            [] => fields.extend(tags.op.and_then(|op| self.recent.key(op)).map(|key| ("key", json!(names.key(key))))),
             [key] => fields.push(("key", json!(names.key(*key)))),
             keys => fields.push(("keys", json!(keys.iter().map(|key| names.key(*key)).collect::<Vec<_>>()))),
         }
         if header.attempt > 0 {
             fields.push(("attempt", json!(header.attempt)));
         }
-        (who, fields)
+        (actor, fields)
     }
 
     fn message_text(&self, header: Header, message: &Message) -> String {
         let key = if header.op.is_background() { None } else { self.recent.key(header.op) };
-        let again = match (header.leg, header.attempt) {
+        let attempt_suffix = match (header.leg, header.attempt) {
             (Leg::ClientRequest, 1..) => format!(", attempt {}", header.attempt + 1),
             _ => String::new(),
         };
-        let had_it = match (message, header.from.as_node()) {
+        let stored_suffix = match (message, header.from.as_node()) {
             (Message::WriteAck { stored: true, .. }, Some(node)) if !self.recent.may_be_stored(header.op, node) => {
                 ", already stored"
             }
             _ => "",
         };
-        self.names.message(message, key) + &again + had_it
+        self.names.message(message, key) + &attempt_suffix + stored_suffix
     }
 
     pub(super) fn on_sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
-        // A message from a node to itself does not cross the network.
-        if let (MessageFate::Deliver(at), Some(_)) = (fate, self.names.config.network.connections) {
-            self.due.insert(header.number, at);
+        if let (MessageFate::Deliver(arrival), Some(_)) = (fate, self.names.config.network.connections) {
+            self.due.insert(header.number, arrival);
         }
-        let about = self.about_message("sent", header, message).detail(header.from == header.to);
-        if !self.wants(now, &about) {
+        // A message from a node to itself does not cross the network, so it is only a detail.
+        let tags = self.about_message("sent", header, message).detail(header.from == header.to);
+        if !self.wants(now, &tags) {
             return;
         }
         if header.leg == Leg::ClientRequest && self.held.as_ref().is_some_and(|(op, _)| *op == header.op) {
             self.held = None;
         }
-        let (who, mut fields) = self.message_fields(&about, header);
-        let what = self.message_text(header, message);
+        let (actor, mut fields) = self.message_fields(&tags, header);
+        let description = self.message_text(header, message);
         let fate = match fate {
-            MessageFate::Deliver(at) => {
+            MessageFate::Deliver(arrival) => {
                 if self.style == Style::Json {
-                    fields.push(("arrives_ms", json!(at.as_ms())));
+                    fields.push(("arrives_ms", json!(arrival.as_ms())));
                 }
                 let may_be_held = self.holding_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
                 let condition = match (may_be_held, self.names.config.retransmits_lost_packets()) {
@@ -134,20 +135,20 @@ impl Trace<'_> {
                     (false, true) => " unless packet loss delays it",
                     (false, false) => "",
                 };
-                format!("arrives {}{condition}", format_instant(at))
+                format!("arrives {}{condition}", format_instant(arrival))
             }
             MessageFate::Twice(first, second) => {
                 fields.push(("arrives_ms", json!(first.as_ms())));
                 fields.push(("arrives_again_ms", json!(second.as_ms())));
                 format!("arrives {} and again {}", format_instant(first), format_instant(second))
             }
-            MessageFate::Lost(why) => {
-                fields.push(("lost", json!(drop_reason_keyword(why))));
-                format!("LOST: {}", drop_reason_label(why))
+            MessageFate::Lost(reason) => {
+                fields.push(("lost", json!(drop_reason_keyword(reason))));
+                format!("LOST: {}", drop_reason_label(reason))
             }
         };
-        let op = self.op_name(&about);
-        self.emit_line(now, &about, who, op, (format!("{what}  ({fate})"), fields));
+        let op = self.op_name(&tags);
+        self.emit_line(now, &tags, actor, op, (format!("{description}  ({fate})"), fields));
     }
 
     pub(super) fn on_arrived(
@@ -156,9 +157,9 @@ impl Trace<'_> {
         header: Header,
         sent_at: SimTime,
         message: &Message,
-        end: Reception,
+        reception: Reception,
     ) {
-        let has_waited = match end {
+        let has_waited = match reception {
             Reception::ReceiverPaused => {
                 self.waiting.insert(waiting(header, sent_at));
                 false
@@ -168,31 +169,31 @@ impl Trace<'_> {
             }
             Reception::Stopped => false,
         };
-        let was_held = self.due.remove(&header.number).is_some_and(|due| due < now);
-        let is_plain = end == Reception::Taken && !has_waited && !was_held;
-        if is_plain && self.gathers {
+        let was_delayed = self.due.remove(&header.number).is_some_and(|due| due < now);
+        let is_routine = reception == Reception::Taken && !has_waited && !was_delayed;
+        if is_routine && self.gathers {
             return;
         }
-        let about = self.about_message("arrived", header, message).detail(is_plain);
-        if !self.wants(now, &about) {
+        let tags = self.about_message("arrived", header, message).detail(is_routine);
+        if !self.wants(now, &tags) {
             return;
         }
-        let (who, mut fields) = self.message_fields(&about, header);
+        let (actor, mut fields) = self.message_fields(&tags, header);
         let to = self.names.endpoint(header.to);
-        let (word, what) = match end {
+        let (keyword, description) = match reception {
             Reception::Taken if has_waited => ("taken", format!("received, {to} resumes")),
-            Reception::Taken if was_held => {
+            Reception::Taken if was_delayed => {
                 ("taken", format!("received by retransmission, sent {}", format_instant(sent_at)))
             }
-            Reception::Stopped if was_held => ("stopped", "LOST, held by its connection for too long".to_string()),
+            Reception::Stopped if was_delayed => ("stopped", "LOST, held by its connection for too long".to_string()),
             Reception::Taken => ("taken", "received".to_string()),
             Reception::Stopped => ("stopped", "LOST, cut in flight".to_string()),
             Reception::ReceiverDown => ("receiver_down", format!("LOST, {to} is down")),
             Reception::ReceiverPaused => ("receiver_paused", format!("waits, {to} is paused")),
         };
-        fields.extend([("end", json!(word)), ("sent_ms", json!(sent_at.as_ms()))]);
-        let text = format!("{}  ({what})", self.message_text(header, message));
-        let op = self.op_name(&about);
-        self.emit_line(now, &about, who, op, (text, fields));
+        fields.extend([("end", json!(keyword)), ("sent_ms", json!(sent_at.as_ms()))]);
+        let text = format!("{}  ({description})", self.message_text(header, message));
+        let op = self.op_name(&tags);
+        self.emit_line(now, &tags, actor, op, (text, fields));
     }
 }

@@ -1,8 +1,10 @@
-//! An observer that writes a line for each event of a run, as text or JSON.
+//! Event-level views of a run.
 //!
-//! Lines are produced while the run goes on. The observer's memory does not grow with the run: it keeps only the latest
-//! operations, the latest writes of each key, each node's view of the membership, and the messages that wait at paused
-//! nodes.
+//! [`Trace`] is an observer that emits one line per event, as text or JSON, while the run is in progress. Its memory
+//! does not grow with the run: it keeps only the latest operations, the latest writes of each key, each node's view of
+//! the membership, and the messages queued at paused nodes.
+//!
+//! `recording` stores a whole run instead, for `diagram` and `exports`. `explain` finds out why a write is missing.
 
 mod critical_path;
 pub(crate) mod diagram;
@@ -60,9 +62,9 @@ use recent::Recent;
 pub struct Trace<'a> {
     names: TraceFormatter<'a>,
     filter: Filter,
-    /// The keys of the selected operations, if a search has found them. No other key needs to be watched then.
+    /// The keys of the selected operations, if a search for highlights chose them. Only these keys need to be observed.
     pub(crate) found_keys: Option<BTreeSet<KeyId>>,
-    /// The losses that a search has found and that are yet to be shown, in the order of time.
+    /// Losses that a search found and that have not been emitted yet, in chronological order.
     pub(crate) losses: VecDeque<Loss>,
     style: Style,
     /// Whether related events are merged into one line. With `all`, each event gets its own line.
@@ -75,18 +77,19 @@ pub struct Trace<'a> {
     recent: Recent,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
-    /// The line of a put or get that has just begun. It is held back because the line of its request makes it
-    /// redundant.
+    /// The start line of a put or get. It is deferred because the line of its request, if shown, makes it redundant.
     held: Option<(OpId, Line)>,
     /// Consecutive changes of one node's failure detector, which are merged into one line.
     gathered: Option<SuspicionBatch>,
-    /// Messages that wait at paused nodes.
+    /// Messages queued at paused nodes.
     waiting: BTreeSet<Waiting>,
-    /// The number of active cuts, if the network has connections, which hold back messages instead of dropping them.
+    /// The number of active partitions. Counted only if the network has connections, which delay messages instead of
+    /// dropping them.
     holding_cuts: u32,
-    /// If the network has connections, the time at which each message in flight is due, by its number.
+    /// The scheduled arrival time of each in-flight message, by message number. Used only if the network has
+    /// connections.
     due: crate::kernel::map::Map<u32, SimTime>,
-    /// The fault that began last, which is the cause of any node that stops now.
+    /// The step of the most recently started fault, which is the cause of any node that stops now.
     fault: Option<u32>,
     paused: Vec<bool>,
     /// Each node's view of the membership.
@@ -97,7 +100,7 @@ pub struct Trace<'a> {
     command: Option<Admin>,
 }
 
-/// The peers that a node begins to suspect, or to trust, at one instant.
+/// The peers that a node starts to suspect, or to trust again, at one instant.
 #[derive(Debug)]
 struct SuspicionBatch {
     at: At,
@@ -106,6 +109,7 @@ struct SuspicionBatch {
     peers: Vec<String>,
 }
 
+/// Returns the lowercase name of an operation kind.
 pub(crate) fn verb(kind: OpKind) -> &'static str {
     match kind {
         OpKind::Get => "get",
@@ -122,46 +126,46 @@ type At = (SimTime, NodeId);
 type Text = (String, Vec<(&'static str, Json)>);
 
 impl<'a> Trace<'a> {
-    /// Simulates the run up to an instant, and hands out the lines as they come.
+    /// Simulates the run up to `until`, and passes each line to `on_line` as it is produced.
     ///
     /// # Errors
-    /// The first error of `each`, which ends the run.
-    pub fn simulate<E>(mut self, until: SimTime, mut each: impl FnMut(String) -> Result<(), E>) -> Result<(), E> {
+    /// Returns the first error from `on_line`, which aborts the run.
+    pub fn simulate<E>(mut self, until: SimTime, mut on_line: impl FnMut(String) -> Result<(), E>) -> Result<(), E> {
         let config = self.names.config;
         let lines = self.lines.clone();
-        let mut say = || std::iter::from_fn(|| lines.take()).try_for_each(&mut each);
+        let mut drain_lines = || std::iter::from_fn(|| lines.take()).try_for_each(&mut on_line);
         let end = {
             let keys = self.found_keys.take().or_else(|| self.filter.keys());
             let mut filtered = KeyFilter::new(&mut self, keys);
             let mut observers: [&mut dyn Observer; 1] = [&mut filtered];
             let mut simulation = Simulation::new(config, &mut observers);
             while simulation.now() <= until && simulation.steps(SLICE) {
-                say()?;
+                drain_lines()?;
             }
             // An incomplete run has no digest.
             (simulation.now() <= until).then(|| simulation.finish())
         };
         self.finish(end.as_ref());
-        say()
+        drain_lines()
     }
 
-    /// Makes a trace that puts its lines into `lines`.
+    /// Creates a trace that appends its output to `lines`.
     ///
     /// # Errors
-    /// The filter names a key, node or operation that the run does not have.
-    pub fn new(config: &'a RunConfig, asked: &TraceFilter, style: Style, lines: &Lines) -> Result<Trace<'a>, String> {
+    /// Fails if the filter names a key, node or operation that does not exist in the run.
+    pub fn new(config: &'a RunConfig, filter: &TraceFilter, style: Style, lines: &Lines) -> Result<Trace<'a>, String> {
         let names = TraceFormatter { config };
         let [client, node, op] = names.column_widths();
-        let initial = &config.ring.initial_members;
-        let first_view = View::below(initial.len() as u32);
-        let nodes = config.node_names.len() as u32;
+        let initial_members = &config.ring.initial_members;
+        let initial_view = View::below(initial_members.len() as u32);
+        let node_count = config.node_names.len() as u32;
         Ok(Trace {
             names,
-            filter: Filter::new(asked, config)?,
+            filter: Filter::new(filter, config)?,
             found_keys: None,
             losses: VecDeque::new(),
             style,
-            gathers: style == Style::Text && !asked.all,
+            gathers: style == Style::Text && !filter.all,
             columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
             lines: lines.clone(),
             judge: Staleness::of(&config.node.versioning),
@@ -175,9 +179,9 @@ impl<'a> Trace<'a> {
             holding_cuts: 0,
             due: Default::default(),
             fault: None,
-            paused: vec![false; nodes as usize],
-            views: (0..nodes)
-                .map(|node| if initial.contains(&NodeId(node)) { first_view.clone() } else { View::empty() })
+            paused: vec![false; node_count as usize],
+            views: (0..node_count)
+                .map(|node| if initial_members.contains(&NodeId(node)) { initial_view.clone() } else { View::empty() })
                 .collect(),
             changes: BTreeMap::new(),
             command: None,
@@ -185,101 +189,102 @@ impl<'a> Trace<'a> {
     }
 
     /// Ends the trace with the script steps that violated their expectations, and the run's digest. Both are omitted if
-    /// `end` is `None`, as for a run that was cut short.
+    /// `end` is `None`, as for a run that was stopped early.
     pub fn finish(mut self, end: Option<&RunEnd>) {
         self.emit_losses_before(SimTime::MAX);
         self.flush();
         let Some(end) = end else { return };
         for step in &end.steps {
-            for broken in step.broken.iter().flatten() {
-                let about = LineTags::new(Kind::Faults, "step_broken").frame();
+            for deviation in step.broken.iter().flatten() {
+                let tags = LineTags::new(Kind::Faults, "step_broken").frame();
                 let name = self.names.step(step.step);
                 let fields = vec![("step", json!(name))];
-                let text = format!("not as expected: {broken}");
-                self.emit_line(end.ended_at, &about, "script".into(), Some(name), (text, fields));
+                let text = format!("not as expected: {deviation}");
+                self.emit_line(end.ended_at, &tags, "script".into(), Some(name), (text, fields));
             }
         }
-        let about = LineTags::new(Kind::Faults, "end").frame();
+        let tags = LineTags::new(Kind::Faults, "end").frame();
         let digest = format!("{:032x}", end.digest);
         let text = format!("ends after {}, digest {digest}", pluralize(end.events, "event"));
         let fields = vec![("events", json!(end.events)), ("digest", json!(digest))];
-        self.emit_line(end.ended_at, &about, "run".into(), None, (text, fields));
+        self.emit_line(end.ended_at, &tags, "run".into(), None, (text, fields));
     }
 
+    /// Emits the pending suspicion batch and the deferred start line, if any.
     fn flush(&mut self) {
         if self.gathered.is_none() && self.held.is_none() {
             return;
         }
-        let gathered = self.gathered.take().map(|gathered| {
-            let peers = gathered.peers.join(", ");
-            let text = if gathered.suspects { format!("suspects {peers}") } else { format!("trusts {peers} again") };
-            Line { text, ..gathered.line }
+        let batch = self.gathered.take().map(|batch| {
+            let peers = batch.peers.join(", ");
+            let text = if batch.suspects { format!("suspects {peers}") } else { format!("trusts {peers} again") };
+            Line { text, ..batch.line }
         });
-        for line in gathered.into_iter().chain(self.held.take().map(|(_, line)| line)) {
+        for line in batch.into_iter().chain(self.held.take().map(|(_, line)| line)) {
             self.lines.put(line.write(self.style, self.columns));
         }
     }
 
-    fn op_name(&self, about: &LineTags) -> Option<String> {
-        about.op.map(|op| self.names.op(op, self.recent.step(op)))
+    fn op_name(&self, tags: &LineTags) -> Option<String> {
+        tags.op.map(|op| self.names.op(op, self.recent.step(op)))
     }
 
-    fn wants(&self, now: SimTime, about: &LineTags) -> bool {
-        self.filter.wants(now, about, &self.recent)
+    fn wants(&self, now: SimTime, tags: &LineTags) -> bool {
+        self.filter.wants(now, tags, &self.recent)
     }
 
-    fn emit_line(&mut self, now: SimTime, about: &LineTags, who: String, op: Option<String>, (text, fields): Text) {
-        if self.wants(now, about) {
+    fn emit_line(&mut self, now: SimTime, tags: &LineTags, actor: String, op: Option<String>, (text, fields): Text) {
+        if self.wants(now, tags) {
             self.flush();
-            let line = Line { at: now, kind: about.kind, event: about.event, who, op, text, fields };
+            let line = Line { at: now, kind: tags.kind, event: tags.event, who: actor, op, text, fields };
             self.lines.put(line.write(self.style, self.columns));
         }
     }
 
-    /// Emits a line about an event at a node. In JSON, the fields from `text` follow the node's name.
-    fn emit_node_line(&mut self, (now, node): At, about: LineTags, text: impl FnOnce(TraceFormatter<'a>) -> Text) {
-        let about = about.node(node);
-        if !self.wants(now, &about) {
+    /// Emits a line about an event at a node. In JSON, the fields from `content` follow the node's name.
+    fn emit_node_line(&mut self, (now, node): At, tags: LineTags, content: impl FnOnce(TraceFormatter<'a>) -> Text) {
+        let tags = tags.node(node);
+        if !self.wants(now, &tags) {
             return;
         }
-        let who = self.names.node(node);
-        let (text, more) = text(self.names);
+        let actor = self.names.node(node);
+        let (text, extra_fields) = content(self.names);
         let fields = self.style.fields(|| {
-            let mut fields = vec![("node", json!(who))];
-            if let [key] = about.keys.as_slice() {
+            let mut fields = vec![("node", json!(actor))];
+            if let [key] = tags.keys.as_slice() {
                 fields.push(("key", json!(self.names.key(*key))));
             }
-            fields.extend(more);
+            fields.extend(extra_fields);
             fields
         });
-        let op = self.op_name(&about);
-        self.emit_line(now, &about, who, op, (text, fields));
+        let op = self.op_name(&tags);
+        self.emit_line(now, &tags, actor, op, (text, fields));
     }
 
     fn on_first_value(&mut self, now: SimTime, key: KeyId, version: &Version) {
         self.judge.first_value(key, version);
-        // Only initial values that the script names get a line; generated keys may have thousands.
+        // Only initial values that the script names get a line, because there may be thousands of generated keys.
         let is_named = matches!(self.names.config.keys.first_value(key), Some(FirstValue::Literal(_)));
-        let about = LineTags::new(Kind::Storage, "first_value").detail(!is_named).key(key);
-        if self.wants(now, &about) {
+        let tags = LineTags::new(Kind::Storage, "first_value").detail(!is_named).key(key);
+        if self.wants(now, &tags) {
             let key = self.names.key(key);
             let text = format!("{key} = {} at all its replicas", self.names.version(version));
             let fields = vec![("key", json!(key)), ("version", json!(self.names.export_version(version)))];
-            self.emit_line(now, &about, "start".into(), None, (text, fields));
+            self.emit_line(now, &tags, "start".into(), None, (text, fields));
         }
     }
 
     fn on_level(&mut self, now: SimTime, (op, key): (OpId, KeyId), level: ConsistencyLevel) {
-        let about = LineTags::new(Kind::Operations, "level").key(key).op(Some(op));
-        let who = self.names.session(op.session());
+        let tags = LineTags::new(Kind::Operations, "level").key(key).op(Some(op));
+        let actor = self.names.session(op.session());
         let value = if let ConsistencyLevel::Count(count) = level { json!(count) } else { json!(level.to_string()) };
-        let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key))), ("level", value)];
-        self.emit_line(now, &about, who, self.op_name(&about), (format!("chooses the level {level}"), fields));
+        let fields = vec![("client", json!(actor)), ("key", json!(self.names.key(key))), ("level", value)];
+        self.emit_line(now, &tags, actor, self.op_name(&tags), (format!("chooses the level {level}"), fields));
     }
 
     fn on_resent(&mut self, now: SimTime, (op, key): (OpId, KeyId), resend: ResendKind) {
         let (event, text) = match resend {
-            // The line of the retried message already says that it is a further attempt.
+            // The line of the retried message already shows the attempt number.
             ResendKind::Retry { after: Span::ZERO } => return,
             ResendKind::Retry { after } => {
                 ("backoff", format!("backs off for {} before it retries", format_duration(after)))
@@ -288,49 +293,49 @@ impl<'a> Trace<'a> {
             ResendKind::HedgeWon => ("hedge_won", "takes the response to its hedge".into()),
             ResendKind::Denied => ("denied", "has no budget for another request".into()),
         };
-        let about = LineTags::new(Kind::Operations, event).key(key).op(Some(op));
-        let who = self.names.session(op.session());
-        let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key)))];
-        self.emit_line(now, &about, who, self.op_name(&about), (text, fields));
+        let tags = LineTags::new(Kind::Operations, event).key(key).op(Some(op));
+        let actor = self.names.session(op.session());
+        let fields = vec![("client", json!(actor)), ("key", json!(self.names.key(key)))];
+        self.emit_line(now, &tags, actor, self.op_name(&tags), (text, fields));
     }
 
     fn on_restart(&mut self, now: SimTime, [put, get]: [OpId; 2], key: KeyId, after: Span) {
-        let about = LineTags::new(Kind::Operations, "restart").key(key).op(Some(put));
-        if !self.wants(now, &about) {
+        let tags = LineTags::new(Kind::Operations, "restart").key(key).op(Some(put));
+        if !self.wants(now, &tags) {
             return;
         }
-        let who = self.names.session(put.session());
+        let actor = self.names.session(put.session());
         let next = self.names.op(get, None);
         let text = format!("put refused: the update begins again as {next}, after {}", format_duration(after));
-        let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key)))];
-        self.emit_line(now, &about, who, self.op_name(&about), (text, fields));
+        let fields = vec![("client", json!(actor)), ("key", json!(self.names.key(key)))];
+        self.emit_line(now, &tags, actor, self.op_name(&tags), (text, fields));
     }
 
-    fn on_started(&mut self, now: SimTime, (op, kind, part): (OpId, OpKind, bool), session: SessionId, key: KeyId) {
+    fn on_started(&mut self, now: SimTime, (op, kind, is_part): (OpId, OpKind, bool), session: SessionId, key: KeyId) {
         let step = self.next_step.remove(&session);
         self.recent.begins(op, key, step);
         if kind == OpKind::Get {
             self.recent.reads(op);
         }
-        let about = LineTags::new(Kind::Operations, "started").detail(part).key(key).op(Some(op));
-        if !self.wants(now, &about) {
+        let tags = LineTags::new(Kind::Operations, "started").detail(is_part).key(key).op(Some(op));
+        if !self.wants(now, &tags) {
             return;
         }
         self.flush();
-        let who = self.names.session(session);
+        let actor = self.names.session(session);
         let text = format!("begins: {} {}", verb(kind), self.names.key(key));
         let fields = self.style.fields(|| {
             vec![
-                ("client", json!(who)),
+                ("client", json!(actor)),
                 ("key", json!(self.names.key(key))),
                 ("operation", json!(verb(kind))),
-                ("part", json!(part)),
+                ("part", json!(is_part)),
             ]
         });
-        let op_name = self.op_name(&about);
-        let line = Line { at: now, kind: about.kind, event: about.event, who, op: op_name, text, fields };
-        let is_said_again = self.gathers && kind != OpKind::Update && self.filter.shows(Kind::Messages);
-        if is_said_again {
+        let op_name = self.op_name(&tags);
+        let line = Line { at: now, kind: tags.kind, event: tags.event, who: actor, op: op_name, text, fields };
+        let may_be_redundant = self.gathers && kind != OpKind::Update && self.filter.shows(Kind::Messages);
+        if may_be_redundant {
             self.held = Some((op, line));
         } else {
             self.lines.put(line.write(self.style, self.columns));
@@ -338,29 +343,30 @@ impl<'a> Trace<'a> {
     }
 
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
-        let ok = finished.outcome == Outcome::Ok;
-        let reads = finished.kind == OpKind::Get;
+        let is_ok = finished.outcome == Outcome::Ok;
+        let is_get = finished.kind == OpKind::Get;
         let verdict =
-            if ok && reads { Some(self.judge.read(finished.key, finished.sent_at, finished.read)) } else { None };
-        if ok
+            if is_ok && is_get { Some(self.judge.read(finished.key, finished.sent_at, finished.read)) } else { None };
+        if is_ok
             && matches!(finished.kind, OpKind::Put | OpKind::Delete)
             && let Some(version) = finished.written
         {
             self.judge.acked(now, finished.key, version, finished.sent_at, finished.context);
         }
         // An update is reported as a whole. Of its parts, only a successful read is shown by default.
-        let detail = finished.part && !(ok && reads);
-        let about = LineTags::new(Kind::Operations, "finished").detail(detail).key(finished.key).op(Some(finished.op));
-        if !self.wants(now, &about) {
+        let is_detail = finished.part && !(is_ok && is_get);
+        let tags =
+            LineTags::new(Kind::Operations, "finished").detail(is_detail).key(finished.key).op(Some(finished.op));
+        if !self.wants(now, &tags) {
             return;
         }
         let latency = finished.ended_at.since(finished.intended_at);
-        let who = self.names.session(finished.session);
+        let actor = self.names.session(finished.session);
         let key = self.names.key(finished.key);
         let mut text = format!("{} {key}: ", verb(finished.kind));
         let mut fields = self.style.fields(|| {
             vec![
-                ("client", json!(who)),
+                ("client", json!(actor)),
                 ("key", json!(key)),
                 ("operation", json!(verb(finished.kind))),
                 ("part", json!(finished.part)),
@@ -368,7 +374,7 @@ impl<'a> Trace<'a> {
                 ("latency_ms", json!(latency.as_ms())),
             ]
         });
-        if ok && reads {
+        if is_ok && is_get {
             text.push_str(&self.names.versions(finished.read));
             fields.append(&mut self.style.fields(|| {
                 vec![
@@ -383,18 +389,18 @@ impl<'a> Trace<'a> {
         if let Some(verdict) = verdict {
             fields.push(("missed", json!(verdict.missed)));
             if verdict.is_stale() {
-                let acked = format_duration(verdict.age(finished.sent_at));
+                let age = format_duration(verdict.age(finished.sent_at));
                 let writes = pluralize(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
-                text.push_str(&format!("  STALE: misses {writes}, {oldest}{acked} old"));
-                if let Some(why) = self.tracker.why_stale(finished.op) {
-                    text.push_str(&format!("; {why}"));
-                    fields.push(("why", json!(why)));
+                text.push_str(&format!("  STALE: misses {writes}, {oldest}{age} old"));
+                if let Some(reason) = self.tracker.why_stale(finished.op) {
+                    text.push_str(&format!("; {reason}"));
+                    fields.push(("why", json!(reason)));
                 }
             }
         }
-        let op = self.op_name(&about);
-        self.emit_line(now, &about, who, op, (text, fields));
+        let op = self.op_name(&tags);
+        self.emit_line(now, &tags, actor, op, (text, fields));
     }
 }
 

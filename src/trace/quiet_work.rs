@@ -1,4 +1,4 @@
-//! Lines about work that metrics count and no message shows. Only a trace of everything has them.
+//! Trace lines about work that metrics count but no message reveals. They are shown only with `all`.
 
 use serde_json::json;
 
@@ -7,11 +7,11 @@ use super::{At, Trace};
 use crate::protocol::node_event::TraceDetail;
 
 impl Trace<'_> {
-    pub(super) fn on_quiet_work(&mut self, at: At, work: TraceDetail) {
+    pub(super) fn on_quiet_work(&mut self, site: At, work: TraceDetail) {
         match work {
             TraceDetail::StandInAsked { op, key, stand_in, owner, is_write } => {
-                let about = LineTags::new(Kind::Messages, "stand_in_asked").key(key).op(Some(op)).node(stand_in);
-                self.emit_node_line(at, about.detail(true), |names| {
+                let tags = LineTags::new(Kind::Messages, "stand_in_asked").key(key).op(Some(op)).node(stand_in);
+                self.emit_node_line(site, tags.detail(true), |names| {
                     let stand_in = names.node(stand_in);
                     let owner = names.node(owner);
                     let operation = if is_write { "put" } else { "get" };
@@ -21,20 +21,20 @@ impl Trace<'_> {
                 });
             }
             TraceDetail::RoundSkipped => {
-                let about = LineTags::new(Kind::Background, "round_skipped");
-                self.emit_node_line(at, about.detail(true), |_| ("anti-entropy: skips a round".into(), Vec::new()));
+                let tags = LineTags::new(Kind::Background, "round_skipped");
+                self.emit_node_line(site, tags.detail(true), |_| ("anti-entropy: skips a round".into(), Vec::new()));
             }
             TraceDetail::HashesCompared { with, hashes } => {
-                let about = LineTags::new(Kind::Background, "hashes_compared").node(with);
-                self.emit_node_line(at, about.detail(true), |names| {
+                let tags = LineTags::new(Kind::Background, "hashes_compared").node(with);
+                self.emit_node_line(site, tags.detail(true), |names| {
                     let peer = names.node(with);
                     let fields = vec![("peer", json!(peer)), ("hashes", json!(hashes))];
                     (format!("anti-entropy: compares {hashes} hashes with those of {peer}"), fields)
                 });
             }
             TraceDetail::KeyAlreadyInSync { key } => {
-                let about = LineTags::new(Kind::Background, "key_was_equal").key(key);
-                self.emit_node_line(at, about.detail(true), |names| {
+                let tags = LineTags::new(Kind::Background, "key_was_equal").key(key);
+                self.emit_node_line(site, tags.detail(true), |names| {
                     (format!("anti-entropy: had these versions of {} already", names.key(key)), Vec::new())
                 });
             }

@@ -1,4 +1,4 @@
-//! Remembers the keys and script steps of recent operations, since most messages carry only an operation's id.
+//! Remembers the keys and script steps of recent operations, because most messages carry only an operation ID.
 
 use std::collections::VecDeque;
 
@@ -8,9 +8,10 @@ use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
 use dynamo_sim_data::narration::names::parent_op;
 
-/// How many operations are remembered, so that memory does not grow with the run.
+/// The number of operations to remember, so that memory does not grow with the run.
 const REMEMBERED: usize = 1 << 16;
 
+/// A bounded table of operations that evicts the oldest first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recent {
     ops: Map<OpId, Op>,
@@ -22,7 +23,7 @@ struct Op {
     key: KeyId,
     /// The script step that issued the operation.
     step: Option<u32>,
-    /// The part of the operation that reads, if one has begun.
+    /// The ID of the operation's get, if one has started.
     read: Option<OpId>,
     /// The nodes that have stored the operation's write, as a copy or as a hint.
     stored_at: SmallVec<[NodeId; 4]>,
@@ -55,7 +56,7 @@ impl Recent {
         }
     }
 
-    /// The key of an operation or of a part, if that is a get.
+    /// Returns the key of an operation or of a part of an update, but only if it is a get.
     pub fn key_of_read(&self, part: OpId) -> Option<KeyId> {
         self.ops.get(&parent_op(part)).filter(|op| op.read == Some(part)).map(|op| op.key)
     }
@@ -73,7 +74,7 @@ impl Recent {
         }
     }
 
-    /// Whether a node has stored what the operation wrote, as far as that is remembered.
+    /// Returns whether `node` has stored the operation's write, or `true` if the operation has been evicted.
     pub fn may_be_stored(&self, op: OpId, node: NodeId) -> bool {
         self.ops.get(&parent_op(op)).is_none_or(|op| op.stored_at.contains(&node))
     }

@@ -22,27 +22,27 @@ impl Trace<'_> {
             Action::Inspect(_) | Action::Restart(_) | Action::Cleanup(_) | Action::Run { .. } => {}
             Action::Admin { .. } | Action::Repair { .. } | Action::Replicate { .. } => {}
         }
-        let about = LineTags::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
+        let tags = LineTags::new(Kind::Faults, "step").frame().detail(matches!(action, Action::Inspect(_)));
         let text = self.names.action(action);
-        self.emit_step_line(now, &about, step, "script", text);
+        self.emit_step_line(now, &tags, step, "script", text);
     }
 
-    fn emit_step_line(&mut self, now: SimTime, about: &LineTags, step: u32, who: &str, text: String) {
+    fn emit_step_line(&mut self, now: SimTime, tags: &LineTags, step: u32, actor: &str, text: String) {
         let name = self.names.step(step);
         // A generated step name would mean nothing to a reader, so only names from the scenario are shown.
-        let shown = self.names.config.steps[step as usize].name.clone();
-        self.emit_line(now, about, who.into(), shown, (text, vec![("step", json!(name))]));
+        let explicit_name = self.names.config.steps[step as usize].name.clone();
+        self.emit_line(now, tags, actor.into(), explicit_name, (text, vec![("step", json!(name))]));
     }
 
-    pub(super) fn on_fault(&mut self, now: SimTime, step: u32, begins: bool) {
+    pub(super) fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
         let config = self.names.config;
         if config.network.connections.is_some()
             && matches!(config.steps[step as usize].action, Action::Fault(Fault::Cut(_)))
         {
-            self.holding_cuts = if begins { self.holding_cuts + 1 } else { self.holding_cuts - 1 };
+            self.holding_cuts = if is_start { self.holding_cuts + 1 } else { self.holding_cuts - 1 };
         }
         let text = self.names.action(&self.names.config.steps[step as usize].action);
-        let (event, text) = if begins {
+        let (event, text) = if is_start {
             self.fault = Some(step);
             ("fault_begins", format!("begins: {text}"))
         } else {
@@ -51,27 +51,27 @@ impl Trace<'_> {
         self.emit_step_line(now, &LineTags::new(Kind::Faults, event).frame(), step, "fault", text);
     }
 
-    pub(super) fn on_down(&mut self, at: At) {
+    pub(super) fn on_down(&mut self, site: At) {
         let fault = self.fault.map(|step| &self.names.config.steps[step as usize].action);
         let is_paused = matches!(fault, Some(Action::Fault(Fault::Pause { .. })));
-        self.paused[at.1.index()] = is_paused;
-        self.emit_node_line(at, LineTags::new(Kind::Faults, "down").frame(), |_| {
-            let (text, how) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };
-            (text.into(), vec![("how", json!(how))])
+        self.paused[site.1.index()] = is_paused;
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "down").frame(), |_| {
+            let (text, state) = if is_paused { ("stops: paused", "paused") } else { ("CRASHES", "crashed") };
+            (text.into(), vec![("how", json!(state))])
         });
     }
 
-    pub(super) fn on_up(&mut self, at: At) {
-        let was_paused = self.paused[at.1.index()];
-        self.emit_node_line(at, LineTags::new(Kind::Faults, "up").frame(), |_| {
+    pub(super) fn on_up(&mut self, site: At) {
+        let was_paused = self.paused[site.1.index()];
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "up").frame(), |_| {
             (if was_paused { "resumes".into() } else { "is up again".into() }, Vec::new())
         });
     }
 
-    pub(super) fn on_data_lost(&mut self, at: At, nodes: Inspector<'_>) {
-        let Some(state) = nodes.get(at.1) else { return };
-        self.views[at.1.index()] = state.view().clone();
-        self.emit_node_line(at, LineTags::new(Kind::Faults, "data_lost").frame(), |_| {
+    pub(super) fn on_data_lost(&mut self, site: At, nodes: Inspector<'_>) {
+        let Some(state) = nodes.get(site.1) else { return };
+        self.views[site.1.index()] = state.view().clone();
+        self.emit_node_line(site, LineTags::new(Kind::Faults, "data_lost").frame(), |_| {
             let keys = state.table().len();
             let hints = state.hints().len();
             let text = format!("has {} and {} left", pluralize(keys, "key"), pluralize(hints, "hint"));

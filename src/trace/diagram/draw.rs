@@ -1,5 +1,5 @@
-//! Draws a sequence diagram for paper or screen. It needs no colour: requests are solid lines, and responses are
-//! dashed.
+//! Lays out a sequence diagram and renders it as SVG or PNG. The result is readable without colour: requests are solid
+//! lines, and responses are dashed.
 
 use super::{Arrow, BracketKind, Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
@@ -12,9 +12,9 @@ const MARGIN: f64 = 6.0;
 const LINE: f64 = 13.5;
 /// The height of the boxes with the participants' names.
 const HEAD: f64 = 21.0;
-/// The smallest distance between two columns.
+/// The minimum distance between two columns.
 const COLUMN: f64 = 36.0;
-/// Width of a bracket at the right.
+/// The width reserved for each bracket at the right edge.
 const BRACKET: f64 = 9.0;
 const DASHED: plot::Dashes = (5, 3);
 const DOTTED: plot::Dashes = (1, 4);
@@ -41,40 +41,40 @@ struct RowLayout {
 }
 
 impl Diagram {
-    /// The diagram as an SVG file.
+    /// Renders the diagram as SVG.
     ///
     /// # Errors
-    /// If the sheet is too narrow for its columns.
+    /// Fails if the sheet is too narrow for the columns.
     pub fn svg(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
         Ok(plot::svg_of(title, (layout.width, layout.height), sheet, |canvas| layout.draw(canvas)))
     }
 
     #[cfg(not(target_family = "wasm"))]
-    /// The diagram as a PNG file.
+    /// Renders the diagram as PNG.
     ///
     /// # Errors
-    /// If the sheet is too narrow for its columns.
+    /// Fails if the sheet is too narrow for the columns.
     pub fn png(&self, title: &str, sheet: &Sheet) -> Result<Vec<u8>, InputError> {
         let layout = Layout::new(self, title, sheet)?;
         Ok(plot::png_on_sheet((layout.width, layout.height), sheet, &mut |canvas| layout.draw(canvas)))
     }
 
-    /// The diagram's preferred width on a screen, in pixels.
+    /// Returns the diagram's preferred width on a screen, in pixels.
     pub fn width(&self) -> f64 {
         // The text of a violation that spans all columns is wrapped, so it does not widen the diagram.
         let rows = self.rows.iter().filter(|row| !matches!(row, DiagramRow::Violation(None, _)));
         let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
         // With only two participants, the labels must fit between their two columns.
-        let apart = if self.participants.len() == 2 { longest + 30.0 } else { 130.0 };
-        (self.participants.len() as f64 * apart).max(longest + 40.0).clamp(360.0, 960.0)
+        let spacing = if self.participants.len() == 2 { longest + 30.0 } else { 130.0 };
+        (self.participants.len() as f64 * spacing).max(longest + 40.0).clamp(360.0, 960.0)
     }
 }
 
 impl DiagramRow {
     fn text(&self) -> String {
         match self {
-            DiagramRow::Time(at) => format_duration(at.since(SimTime::ZERO)),
+            DiagramRow::Time(time) => format_duration(time.since(SimTime::ZERO)),
             DiagramRow::Rule(text) | DiagramRow::Note(_, text) | DiagramRow::Violation(_, text) => text.clone(),
             DiagramRow::Message(arrow) => arrow.text.clone(),
             DiagramRow::Arrival(..) => String::new(),
@@ -87,28 +87,28 @@ impl<'a> Layout<'a> {
         let width = (sheet.width / sheet.scale()).round();
         let left = MARGIN;
         let right = width - MARGIN - BRACKET * diagram.brackets.len() as f64;
-        let apart = (right - left) / diagram.participants.len() as f64;
-        if apart < COLUMN {
-            let least = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
+        let spacing = (right - left) / diagram.participants.len() as f64;
+        if spacing < COLUMN {
+            let min_width = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
             let count = diagram.participants.len();
-            let mm = (least * 25.4 / 96.0).ceil();
+            let mm = (min_width * 25.4 / 96.0).ceil();
             return Err(InputError::new(format!("{count} columns need {mm}mm with this size of text")).field("--width"));
         }
-        let columns = (0..diagram.participants.len()).map(|number| left + apart * (number as f64 + 0.5)).collect();
+        let columns = (0..diagram.participants.len()).map(|index| left + spacing * (index as f64 + 0.5)).collect();
         let title = sheet.has_title.then_some(title).filter(|title| !title.is_empty());
         let mut top = MARGIN + if title.is_some() { TITLE + 8.0 } else { 0.0 } + HEAD + 4.0;
         let row_layout = |row: &DiagramRow| {
             let lines = plot::wrapped(&row.text(), SMALL, right - left - 12.0);
-            let text = LINE * lines.len() as f64;
-            let (at, height) = match row {
+            let text_height = LINE * lines.len() as f64;
+            let (anchor, height) = match row {
                 DiagramRow::Time(_) => (8.0, 16.0),
-                DiagramRow::Rule(_) => (text / 2.0 + 3.0, text + 6.0),
-                DiagramRow::Note(..) => (text / 2.0 + 4.0, text + 8.0),
-                DiagramRow::Violation(..) => (text / 2.0 + 7.0, text + 14.0),
-                DiagramRow::Message(_) => (text + 3.0, text + 6.0),
+                DiagramRow::Rule(_) => (text_height / 2.0 + 3.0, text_height + 6.0),
+                DiagramRow::Note(..) => (text_height / 2.0 + 4.0, text_height + 8.0),
+                DiagramRow::Violation(..) => (text_height / 2.0 + 7.0, text_height + 14.0),
+                DiagramRow::Message(_) => (text_height + 3.0, text_height + 6.0),
                 DiagramRow::Arrival(..) => (5.0, 10.0),
             };
-            let row_layout = RowLayout { lines, top, at: top + at, bottom: top + height };
+            let row_layout = RowLayout { lines, top, at: top + anchor, bottom: top + height };
             top += height;
             row_layout
         };
@@ -123,7 +123,7 @@ impl<'a> Layout<'a> {
             let to = outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at);
             canvas.line(&[(x, self.rows[outage.from].at), (x, to)], GRID, 7.0, WHOLE);
         }
-        // Texts are drawn after all lines, so that no line covers a text.
+        // Text is drawn after all lines, so that no line covers it.
         for (row, row_layout) in self.diagram.rows.iter().zip(&self.rows) {
             match row {
                 DiagramRow::Rule(_) => {
@@ -132,8 +132,8 @@ impl<'a> Layout<'a> {
                 DiagramRow::Message(arrow) if arrow.fate != Fate::ArrivesLater => {
                     self.draw_arrow(arrow, row_layout.at, row_layout.at, canvas)
                 }
-                DiagramRow::Arrival(sent_in, arrow) => {
-                    self.draw_arrow(arrow, self.rows[*sent_in].at, row_layout.at, canvas)
+                DiagramRow::Arrival(send_row, arrow) => {
+                    self.draw_arrow(arrow, self.rows[*send_row].at, row_layout.at, canvas)
                 }
                 _ => {}
             }
@@ -141,8 +141,8 @@ impl<'a> Layout<'a> {
         for (row, row_layout) in self.diagram.rows.iter().zip(&self.rows) {
             self.draw_text(row, row_layout, canvas);
         }
-        for (number, bracket) in self.diagram.brackets.iter().enumerate() {
-            let x = self.width - MARGIN - BRACKET * (number as f64 + 0.2);
+        for (index, bracket) in self.diagram.brackets.iter().enumerate() {
+            let x = self.width - MARGIN - BRACKET * (index as f64 + 0.2);
             let (from, to) = (self.rows[bracket.rows.0].at, self.rows[bracket.rows.1].at);
             let dashes = if bracket.why == BracketKind::Missed { DASHED } else { WHOLE };
             canvas.line(&[(x - 5.0, from), (x, from), (x, to), (x - 5.0, to)], BLACK, 1.2, dashes);
@@ -157,7 +157,7 @@ impl<'a> Layout<'a> {
         }
         let rows = self.diagram.rows.iter().zip(&self.rows);
         let pauses = rows.filter(|(row, _)| matches!(row, DiagramRow::Time(_))).map(|(_, row_layout)| row_layout);
-        let apart = self.columns.get(1).map_or(self.width, |next| next - self.columns[0]);
+        let spacing = self.columns.get(1).map_or(self.width, |next| next - self.columns[0]);
         for (participant, x) in self.diagram.participants.iter().zip(&self.columns) {
             let mut line = |from: f64, to: f64, dashes| canvas.line(&[(*x, from), (*x, to)], GRAY, 0.8, dashes);
             let mut drawn_to = top;
@@ -167,10 +167,10 @@ impl<'a> Layout<'a> {
                 drawn_to = pause.bottom;
             }
             line(drawn_to, self.height - MARGIN, WHOLE);
-            let name = plot::fitting(&participant.name, SMALL, apart - 8.0);
-            let half = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(apart / 2.0 - 1.0);
+            let name = plot::fitting(&participant.name, SMALL, spacing - 8.0);
+            let half_width = (plot::width(&name, SMALL) / 2.0 + 6.0).max(14.0).min(spacing / 2.0 - 1.0);
             let (fill, edge) = if participant.is_client { (GRID, GRID) } else { (PAPER, BLACK) };
-            boxed((*x, top - HEAD / 2.0), (half, HEAD / 2.0), fill, edge, canvas);
+            boxed((*x, top - HEAD / 2.0), (half_width, HEAD / 2.0), fill, edge, canvas);
             canvas.text(&name, (*x, top - HEAD / 2.0 + SMALL * 0.36), Align::Middle, SMALL, BLACK);
         }
     }
@@ -192,62 +192,75 @@ impl<'a> Layout<'a> {
             }
             return;
         }
-        let neck = (to.0 - 8.0 * ux, to.1 - 8.0 * uy);
-        canvas.line(&[from, neck], BLACK, 1.2, dashes);
-        let side = |way: f64| (neck.0 - way * uy, neck.1 + way * ux);
+        let head_base = (to.0 - 8.0 * ux, to.1 - 8.0 * uy);
+        canvas.line(&[from, head_base], BLACK, 1.2, dashes);
+        let side = |offset: f64| (head_base.0 - offset * uy, head_base.1 + offset * ux);
         canvas.area(&[to, side(3.6), side(-3.6)], BLACK);
     }
 
     fn draw_text(&self, row: &DiagramRow, row_layout: &RowLayout, canvas: &mut dyn Canvas) {
-        let wide = row_layout.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
-        let half = wide / 2.0 + 4.0;
-        let high = LINE * row_layout.lines.len() as f64;
+        let text_width = row_layout.lines.iter().map(|line| plot::width(line, SMALL)).fold(0.0, f64::max);
+        let half_width = text_width / 2.0 + 4.0;
+        let text_height = LINE * row_layout.lines.len() as f64;
         let right = self.width - MARGIN - BRACKET * self.diagram.brackets.len() as f64;
-        let within = |x: f64| x.min(right - half).max(MARGIN + half);
+        let clamp_x = |x: f64| x.min(right - half_width).max(MARGIN + half_width);
         let (middle, top, color) = match row {
-            DiagramRow::Time(_) => (MARGIN + half, row_layout.at - high / 2.0, GRAY),
-            DiagramRow::Rule(_) => (self.width / 2.0, row_layout.at - high / 2.0, GRAY),
-            DiagramRow::Note(at, _) => {
-                let middle = within(self.columns[*at]);
-                boxed((middle, row_layout.at), (half, high / 2.0 + 1.5), PAPER, GRAY, canvas);
-                (middle, row_layout.at - high / 2.0, BLACK)
+            DiagramRow::Time(_) => (MARGIN + half_width, row_layout.at - text_height / 2.0, GRAY),
+            DiagramRow::Rule(_) => (self.width / 2.0, row_layout.at - text_height / 2.0, GRAY),
+            DiagramRow::Note(column, _) => {
+                let middle = clamp_x(self.columns[*column]);
+                boxed((middle, row_layout.at), (half_width, text_height / 2.0 + 1.5), PAPER, GRAY, canvas);
+                (middle, row_layout.at - text_height / 2.0, BLACK)
             }
-            DiagramRow::Violation(at, _) => {
-                let across = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
-                let (middle, half) = at.map_or(across, |at| (within(self.columns[at]), half));
-                let corners = corners((middle, row_layout.at), (half, high / 2.0 + 3.0));
+            DiagramRow::Violation(column, _) => {
+                let full_span = ((MARGIN + right) / 2.0, (right - MARGIN) / 2.0);
+                let (middle, half_width) =
+                    column.map_or(full_span, |column| (clamp_x(self.columns[column]), half_width));
+                let corners = corners((middle, row_layout.at), (half_width, text_height / 2.0 + 3.0));
                 canvas.area(&corners, PAPER);
                 canvas.line(&corners, ALARM, 2.0, WHOLE);
-                (middle, row_layout.at - high / 2.0, BLACK)
+                (middle, row_layout.at - text_height / 2.0, BLACK)
             }
             DiagramRow::Message(arrow) => {
                 let (from, to) = (self.columns[arrow.from], self.columns[arrow.to]);
                 // A slanted arrow is labelled at its start.
-                let beside = if to > from { from + half + 2.0 } else { from - half - 2.0 };
-                let middle = if arrow.fate == Fate::ArrivesLater { beside } else { (from + to) / 2.0 };
-                (within(middle), row_layout.at - high - 3.0, BLACK)
+                let near_sender = if to > from { from + half_width + 2.0 } else { from - half_width - 2.0 };
+                let middle = if arrow.fate == Fate::ArrivesLater { near_sender } else { (from + to) / 2.0 };
+                (clamp_x(middle), row_layout.at - text_height - 3.0, BLACK)
             }
             DiagramRow::Arrival(..) => return,
         };
         if !matches!(row, DiagramRow::Note(..) | DiagramRow::Violation(..)) {
             // The label's background stops short of the arrow below it.
-            boxed((middle, top + high / 2.0 - 1.0), (half - 2.0, high / 2.0 - 1.0), PAPER, PAPER, canvas);
+            boxed(
+                (middle, top + text_height / 2.0 - 1.0),
+                (half_width - 2.0, text_height / 2.0 - 1.0),
+                PAPER,
+                PAPER,
+                canvas,
+            );
         }
-        for (number, line) in row_layout.lines.iter().enumerate() {
-            let base = top + LINE * number as f64 + SMALL * 0.92;
-            canvas.text(line, (middle, base), Align::Middle, SMALL, color);
+        for (index, line) in row_layout.lines.iter().enumerate() {
+            let baseline = top + LINE * index as f64 + SMALL * 0.92;
+            canvas.text(line, (middle, baseline), Align::Middle, SMALL, color);
         }
     }
 }
 
-/// The closed outline of a rectangle with the given centre, half width and half height.
-fn corners((x, y): At, (half, high): At) -> [At; 5] {
-    let first = (x - half, y - high);
-    [first, (x + half, y - high), (x + half, y + high), (x - half, y + high), first]
+/// Returns the closed outline of a rectangle with the given centre, half width and half height.
+fn corners((x, y): At, (half_width, half_height): At) -> [At; 5] {
+    let first = (x - half_width, y - half_height);
+    [
+        first,
+        (x + half_width, y - half_height),
+        (x + half_width, y + half_height),
+        (x - half_width, y + half_height),
+        first,
+    ]
 }
 
-fn boxed(middle: At, half: At, fill: plot::Color, edge: plot::Color, canvas: &mut dyn Canvas) {
-    let corners = corners(middle, half);
+fn boxed(center: At, half_size: At, fill: plot::Color, edge: plot::Color, canvas: &mut dyn Canvas) {
+    let corners = corners(center, half_size);
     canvas.area(&corners[..4], fill);
     if edge != fill {
         canvas.line(&corners, edge, 0.9, WHOLE);

@@ -1,4 +1,4 @@
-//! The cluster events within the time range of a diagram: faults, membership changes, and copies that disappear.
+//! Collects the cluster events in a diagram's time range: faults, membership changes, and copies that disappear.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,10 +19,11 @@ use dynamo_sim_data::narration::names::TraceFormatter;
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
 const INCIDENTS_MAX: usize = 60;
 
+/// A cluster event, drawn as a note at a node or as a rule across all columns.
 #[derive(Clone, Debug)]
 pub(super) struct Incident {
     pub at: SimTime,
-    /// `None` if it concerns the whole cluster.
+    /// `None` if the incident concerns the whole cluster.
     pub node: Option<NodeId>,
     pub text: String,
     pub kind: IncidentKind,
@@ -33,7 +34,7 @@ pub(super) enum IncidentKind {
     /// A node crashes or pauses.
     Down,
     Up,
-    /// A node deletes a copy in the course of the protocol.
+    /// A node deletes a copy as part of the protocol.
     Deletion,
     Other,
 }
@@ -48,7 +49,7 @@ struct Collector<'a> {
     incidents: Vec<Incident>,
 }
 
-/// The incidents within a scope, in the order of time.
+/// Returns the incidents within a scope, in chronological order.
 pub(super) fn incidents(
     recording: &Recording,
     config: &RunConfig,
@@ -60,8 +61,8 @@ pub(super) fn incidents(
         SpanKind::Crashed(node, _) if span.from < span.to || !span.has_ended => Some((span.from, node)),
         _ => None,
     });
-    let gone = gone_copies(recording, names, scope);
-    let mut collector = Collector { names, scope, gone, crashes: crashes.collect(), incidents: Vec::new() };
+    let removed = gone_copies(recording, names, scope);
+    let mut collector = Collector { names, scope, gone: removed, crashes: crashes.collect(), incidents: Vec::new() };
     for span in recording.spans.iter().filter(|span| span.from <= scope.to && span.to >= scope.from) {
         collector.add_span(span);
     }
@@ -70,9 +71,9 @@ pub(super) fn incidents(
             collector.add_rules(change.from, change.to, &names.command(command));
         }
     }
-    for ((at, node), copies) in std::mem::take(&mut collector.gone) {
+    for ((time, node), copies) in std::mem::take(&mut collector.gone) {
         collector.add(
-            at,
+            time,
             Some(node),
             format!("drops {}", join_truncated(copies.into_iter(), ", ")),
             IncidentKind::Deletion,
@@ -95,26 +96,26 @@ fn gone_copies(
     names: TraceFormatter<'_>,
     scope: &Scope,
 ) -> BTreeMap<(SimTime, NodeId), Vec<String>> {
-    let mut gone: BTreeMap<(SimTime, NodeId), Vec<String>> = BTreeMap::new();
-    let mut add = |at, node, what: &str, key, version: &Version| {
-        if scope.covers(at) && scope.nodes.contains(&node) {
-            let copy = format!("{what}{} = {}", names.key(key), labels::version(names, version));
-            gone.entry((at, node)).or_default().push(copy);
+    let mut removed: BTreeMap<(SimTime, NodeId), Vec<String>> = BTreeMap::new();
+    let mut add = |time, node, prefix: &str, key, version: &Version| {
+        if scope.covers(time) && scope.nodes.contains(&node) {
+            let copy = format!("{prefix}{} = {}", names.key(key), labels::version(names, version));
+            removed.entry((time, node)).or_default().push(copy);
         }
     };
-    let mut held: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
+    let mut previous: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
     for stored in recording.stored.iter().filter(|stored| scope.keys.contains(&stored.key)) {
-        let before = held.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
+        let before = previous.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
         for version in before.iter().filter(|version| stored.by.is_none() && !stored.versions.contains(version)) {
             add(stored.at, stored.node, "", stored.key, version);
         }
     }
     for hint in recording.hints.iter().filter(|hint| scope.keys.contains(&hint.key)) {
-        if let Some((at, HintEnd::Lost | HintEnd::Expired | HintEnd::Full)) = hint.ends {
-            add(at, hint.holder, "hint ", hint.key, &hint.version);
+        if let Some((time, HintEnd::Lost | HintEnd::Expired | HintEnd::Full)) = hint.ends {
+            add(time, hint.holder, "hint ", hint.key, &hint.version);
         }
     }
-    gone
+    removed
 }
 
 impl Collector<'_> {
@@ -151,44 +152,45 @@ impl Collector<'_> {
                     self.add(span.from, Some(node), text, IncidentKind::Other);
                 }
             }
-            // Each node has a span of its own.
+            // Each affected node has its own span.
             Fault::Crash { .. } | Fault::Pause { .. } if !is_elsewhere => {}
             _ => self.add_rules(span.from, span.has_ended.then_some(span.to), &self.names.action(action)),
         }
     }
 
-    fn add_outage(&mut self, span: &StateSpan, node: NodeId, [stops, stopped, starts]: [&str; 3]) {
+    fn add_outage(&mut self, span: &StateSpan, node: NodeId, [stop_label, down_label, restart_label]: [&str; 3]) {
         if !self.scope.nodes.contains(&node) {
             return;
         }
         let text = if self.scope.covers(span.from) {
-            self.with_losses(stops, span.from, node)
+            self.with_losses(stop_label, span.from, node)
         } else {
-            format!("{stopped} {}", since(span.from))
+            format!("{down_label} {}", since(span.from))
         };
         self.add(span.from, Some(node), text, IncidentKind::Down);
         if span.has_ended && self.scope.covers(span.to) && !self.crashes.contains(&(span.to, node)) {
-            self.add(span.to, Some(node), starts.into(), IncidentKind::Up);
+            self.add(span.to, Some(node), restart_label.into(), IncidentKind::Up);
         }
     }
 
     /// Adds horizontal rules across all columns for the start and the end of an incident.
     fn add_rules(&mut self, from: SimTime, to: Option<SimTime>, text: &str) {
-        let begins = if self.scope.covers(from) { "begins".into() } else { since(from) };
-        self.add(from, None, format!("{begins}: {text}"), IncidentKind::Other);
+        let prefix = if self.scope.covers(from) { "begins".into() } else { since(from) };
+        self.add(from, None, format!("{prefix}: {text}"), IncidentKind::Other);
         if let Some(to) = to.filter(|to| self.scope.covers(*to)) {
             self.add(to, None, format!("ends: {text}"), IncidentKind::Other);
         }
     }
 
-    fn with_losses(&mut self, text: &str, at: SimTime, node: NodeId) -> String {
-        match self.gone.remove(&(at, node)) {
+    /// Appends the copies that `node` loses at `time` to `text`, so that they are not also reported separately.
+    fn with_losses(&mut self, text: &str, time: SimTime, node: NodeId) -> String {
+        match self.gone.remove(&(time, node)) {
             Some(copies) => format!("{text}, loses {}", join_truncated(copies.into_iter(), ", ")),
             None => text.into(),
         }
     }
 }
 
-fn since(at: SimTime) -> String {
-    format!("since {}", format_duration(at.since(SimTime::ZERO)))
+fn since(time: SimTime) -> String {
+    format!("since {}", format_duration(time.since(SimTime::ZERO)))
 }

@@ -1,5 +1,5 @@
-//! The labels of a diagram's arrows and columns. They are shorter than trace lines, since the drawing shows sender and
-//! receiver.
+//! Formats the labels of a diagram's arrows and notes. They are shorter than trace lines, because the drawing already
+//! shows sender and receiver.
 
 use std::collections::BTreeSet;
 
@@ -16,17 +16,17 @@ use crate::workload::OpKind;
 use dynamo_sim_data::narration::formatting::{drop_reason_label, format_outcome, join_truncated};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// The reason why a message was lost, if it was.
+/// Returns the reason why a message was lost, if it was.
 fn loss(message: &Message) -> Option<&'static str> {
     match message.end {
-        MessageEnd::Lost(why) => Some(drop_reason_label(why)),
+        MessageEnd::Lost(reason) => Some(drop_reason_label(reason)),
         MessageEnd::Arrived(Reception::Stopped) => Some("cut"),
         MessageEnd::Arrived(Reception::ReceiverDown) => Some("receiver down"),
         MessageEnd::Arrived(Reception::Taken | Reception::ReceiverPaused) | MessageEnd::UnderWay => None,
     }
 }
 
-/// Whether a message is a response. The message types of repairs and hints cover both requests and responses.
+/// Returns whether a message is a response. Repairs and hints use one message type for both requests and responses.
 pub fn is_answer(recording: &Recording, message: &Message) -> bool {
     match message.leg {
         Leg::ClientResponse | Leg::WriteAck | Leg::ReadResponse => true,
@@ -46,48 +46,48 @@ pub fn is_answer(recording: &Recording, message: &Message) -> bool {
     }
 }
 
-/// The label of a message. Versions appear by their identities; values are shown only where they are written and read.
+/// Returns the label of a message. Versions appear as IDs; values are shown only where they are written and read.
 pub fn message(recording: &Recording, names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
-    let operation = message.operation.map(|at| &recording.operations[at as usize]);
-    let carries = || identities(names, &message.carries);
+    let operation = message.operation.map(|index| &recording.operations[index as usize]);
+    let carried_ids = || identities(names, &message.carries);
     let text = match message.leg {
         Leg::ClientRequest => operation.map_or(String::new(), |operation| request(recording, names, operation)),
         Leg::Forward if is_answer(recording, message) => "coordinates".into(),
         Leg::Forward => "forwards".into(),
-        Leg::ClientResponse => operation.map_or_else(carries, |operation| answer(names, operation.kind, message)),
+        Leg::ClientResponse => operation.map_or_else(carried_ids, |operation| answer(names, operation.kind, message)),
         Leg::ReadRequest => "read".into(),
-        Leg::ReadResponse | Leg::WriteRequest => carries(),
+        Leg::ReadResponse | Leg::WriteRequest => carried_ids(),
         Leg::Hint | Leg::AntiEntropy | Leg::Transfer if message.key.is_some() => batch(names, message, keys),
         Leg::AntiEntropy => {
-            message.summary.as_ref().map_or("anti-entropy".into(), |says| format!("anti-entropy: {says}"))
+            message.summary.as_ref().map_or("anti-entropy".into(), |summary| format!("anti-entropy: {summary}"))
         }
         _ if is_answer(recording, message) => "ack".into(),
         Leg::Hint => "hinted handoff".into(),
         leg if message.carries.is_empty() => leg.name().replace('_', " "),
-        leg => format!("{} {}", leg.name().replace('_', " "), carries()),
+        leg => format!("{} {}", leg.name().replace('_', " "), carried_ids()),
     };
     let text = match message.role {
         Some(role) if role.stands_alone() => role.words().into(),
         Some(role) => format!("{text}, {}", role.words()),
         None => text,
     };
-    let again = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", retry" } else { "" };
+    let retry = if message.attempt > 0 && message.leg == Leg::ClientRequest { ", retry" } else { "" };
     let owner = match message.hint_for {
         Some(owner) if message.leg != Leg::Hint => format!(", for {}", names.node(owner)),
         _ => String::new(),
     };
-    let lost = loss(message).map_or(String::new(), |why| format!(" (lost: {why})"));
-    format!("{text}{owner}{again}{lost}")
+    let lost = loss(message).map_or(String::new(), |reason| format!(" (lost: {reason})"));
+    format!("{text}{owner}{retry}{lost}")
 }
 
-/// The label of a background message, which names only the keys that the diagram is about.
+/// Returns the label of a background message, naming only the keys that the diagram is about.
 fn batch(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -> String {
-    let all: BTreeSet<KeyId> = message.keys().collect();
-    let mut shown: Vec<KeyId> = all.intersection(keys).copied().take(2).collect();
+    let all_keys: BTreeSet<KeyId> = message.keys().collect();
+    let mut shown: Vec<KeyId> = all_keys.intersection(keys).copied().take(2).collect();
     if shown.is_empty() {
         shown.extend(message.key);
     }
-    let each = shown.iter().map(|&key| {
+    let entries = shown.iter().map(|&key| {
         let versions: Vec<Version> = message.versions_of(key).cloned().collect();
         if versions.is_empty() {
             names.key(key)
@@ -95,16 +95,16 @@ fn batch(names: TraceFormatter<'_>, message: &Message, keys: &BTreeSet<KeyId>) -
             format!("{} {}", names.key(key), identities(names, &versions))
         }
     });
-    let verb = match message.listing.as_ref().map(|listing| listing.purpose) {
+    let prefix = match message.listing.as_ref().map(|listing| listing.purpose) {
         Some(Purpose::Compare) => "hash of ",
         Some(Purpose::Request) => "requests ",
         None => "",
     };
-    let more = match all.len() - shown.len() {
+    let more = match all_keys.len() - shown.len() {
         0 => String::new(),
         count => format!(" and {}", pluralize(count, "more key")),
     };
-    format!("{}: {verb}{}{more}", message.leg.name().replace('_', "-"), join_truncated(each, ", "))
+    format!("{}: {prefix}{}{more}", message.leg.name().replace('_', "-"), join_truncated(entries, ", "))
 }
 
 pub fn identities(names: TraceFormatter<'_>, versions: &[Version]) -> String {
@@ -114,48 +114,48 @@ pub fn identities(names: TraceFormatter<'_>, versions: &[Version]) -> String {
     join_truncated(versions.iter().map(|version| names.version_id(version)), " | ")
 }
 
-/// The value of a version, shortened since a set such as a shopping cart may be large.
+/// Formats the value of a version, truncated because a set such as a shopping cart may be large.
 pub fn value(names: TraceFormatter<'_>, version: &Version) -> String {
-    /// The largest width of a value in pixels, so that it fits a column of a paper.
+    /// The maximum width of a value in pixels, so that it fits into a column of a printed paper.
     const WIDTH_MAX: f64 = 160.0;
     fitting(&names.value(version.value()), SMALL, WIDTH_MAX)
 }
 
-/// A version with its value.
+/// Formats a version's value and ID.
 pub fn version(names: TraceFormatter<'_>, version: &Version) -> String {
     format!("{} {}", value(names, version), names.version_id(version))
 }
 
-/// The label of a coordinator's response to a client.
+/// Returns the label of a coordinator's response to a client.
 fn answer(names: TraceFormatter<'_>, kind: OpKind, message: &Message) -> String {
-    let carries = message.carries.versions();
+    let versions = message.carries.versions();
     match (kind, message.outcome) {
-        (OpKind::Get, _) if !carries.is_empty() => {
-            join_truncated(carries.iter().map(|carried| version(names, carried)), " | ")
+        (OpKind::Get, _) if !versions.is_empty() => {
+            join_truncated(versions.iter().map(|carried| version(names, carried)), " | ")
         }
-        (_, _) if !carries.is_empty() => format!("ok {}", identities(names, carries)),
+        (_, _) if !versions.is_empty() => format!("ok {}", identities(names, versions)),
         (OpKind::Get, Some(Outcome::Ok)) => "not found".into(),
-        (_, Some(how)) => format_outcome(how),
+        (_, Some(outcome)) => format_outcome(outcome),
         (_, None) => "response".into(),
     }
 }
 
-/// The label of a client's request. A write also names the versions that the client had seen.
+/// Returns the label of a client's request. For a write, it also names the versions that the client had seen.
 fn request(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> String {
-    let asks = format!("{} {}", verb(operation.kind), names.key(operation.key));
-    let Some(&made) = operation.made.first() else { return asks };
-    let made = &recording.versions[made as usize];
-    let seen = made.parents.iter().filter_map(|write| recording.index_of_write(*write));
+    let label = format!("{} {}", verb(operation.kind), names.key(operation.key));
+    let Some(&created) = operation.made.first() else { return label };
+    let created = &recording.versions[created as usize];
+    let seen = created.parents.iter().filter_map(|write| recording.index_of_write(*write));
     let seen: Vec<Version> = seen.map(|index| recording.versions[index as usize].version.clone()).collect();
-    let is_told = !seen.is_empty() && names.config.node.versioning.scheme != Scheme::LastWriteWins;
-    let after = if is_told { format!(", after {}", identities(names, &seen)) } else { String::new() };
+    let shows_context = !seen.is_empty() && names.config.node.versioning.scheme != Scheme::LastWriteWins;
+    let after = if shows_context { format!(", after {}", identities(names, &seen)) } else { String::new() };
     match operation.kind {
-        OpKind::Delete => format!("{asks}{after}"),
-        _ => format!("{asks} = {}{after}", value(names, &made.version)),
+        OpKind::Delete => format!("{label}{after}"),
+        _ => format!("{label} = {}{after}", value(names, &created.version)),
     }
 }
 
-/// The note for an outcome that no response shows, such as a stale read or a client timeout.
+/// Returns the note for an outcome that no response shows, such as a stale read or a client timeout.
 pub fn verdict(recording: &Recording, names: TraceFormatter<'_>, operation: &Operation) -> Option<String> {
     if operation.missed > 0 {
         let missed = operation.missed_versions.iter().map(|index| &recording.versions[*index as usize].version);

@@ -1,4 +1,4 @@
-//! Writes a diagram in the syntax of Mermaid, which READMEs and wikis render.
+//! Renders a sequence diagram in Mermaid syntax, for READMEs and wikis.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use super::{Diagram, DiagramRow, Fate};
 use crate::kernel::time::SimTime;
 use dynamo_sim_data::narration::formatting::format_duration;
 
-/// Escapes a text for Mermaid: characters that would end the text or begin other syntax become entities.
+/// Escapes text for Mermaid: characters that would end the text or start other syntax become entities.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -16,33 +16,35 @@ fn escaped(text: &str) -> String {
             _ => out.push(c),
         }
     }
-    // Mermaid rejects an empty text.
+    // Mermaid rejects empty text.
     if out.trim().is_empty() { "…".into() } else { out }
 }
 
 impl Diagram {
-    /// The diagram in Mermaid's syntax. Mermaid has only horizontal arrows, so a delayed message is drawn at its
+    /// Renders the diagram in Mermaid syntax. Mermaid has only horizontal arrows, so a delayed message is drawn at its
     /// arrival, with a note at the time it was sent.
     pub fn mermaid(&self) -> String {
         let mut text = String::from("sequenceDiagram\n");
-        let mut line = |said: String| text.push_str(&format!("    {said}\n"));
-        for (number, participant) in self.participants.iter().enumerate() {
+        let mut line = |content: String| text.push_str(&format!("    {content}\n"));
+        for (index, participant) in self.participants.iter().enumerate() {
             let kind = if participant.is_client { "actor" } else { "participant" };
-            line(format!("{kind} p{number} as {}", escaped(&participant.name)));
+            line(format!("{kind} p{index} as {}", escaped(&participant.name)));
         }
-        let all = match self.participants.len() {
+        let all_columns = match self.participants.len() {
             1 => "p0".to_string(),
             count => format!("p0,p{}", count - 1),
         };
         for row in &self.rows {
             match row {
-                DiagramRow::Time(at) => line(format!("Note over {all}: {}", format_duration(at.since(SimTime::ZERO)))),
-                DiagramRow::Rule(said) => line(format!("Note over {all}: {}", escaped(said))),
-                DiagramRow::Note(at, said) => line(format!("Note over p{at}: {}", escaped(said))),
-                DiagramRow::Violation(at, said) => {
-                    let over = at.map_or(all.clone(), |at| format!("p{at}"));
+                DiagramRow::Time(time) => {
+                    line(format!("Note over {all_columns}: {}", format_duration(time.since(SimTime::ZERO))))
+                }
+                DiagramRow::Rule(content) => line(format!("Note over {all_columns}: {}", escaped(content))),
+                DiagramRow::Note(column, content) => line(format!("Note over p{column}: {}", escaped(content))),
+                DiagramRow::Violation(column, content) => {
+                    let over = column.map_or(all_columns.clone(), |column| format!("p{column}"));
                     line("rect rgba(213, 94, 0, 0.3)".into());
-                    line(format!("Note over {over}: {}", escaped(said)));
+                    line(format!("Note over {over}: {}", escaped(content)));
                     line("end".into());
                 }
                 DiagramRow::Message(arrow) if arrow.fate == Fate::ArrivesLater => {

@@ -1,7 +1,9 @@
-//! A few messages of a run as a sequence diagram: time runs down, and each client and node is a column.
+//! Builds a sequence diagram from a few messages of a run. Time runs downwards, and each client and node is a column.
 //!
 //! A message is a horizontal arrow in the row of its arrival. It is slanted only if its sender has done something else
-//! in the meantime. The order of events on each column is therefore that of the run.
+//! in the meantime, so the events in each column appear in their true order.
+//!
+//! `scope` selects the content, and `draw` and `mermaid` render the diagram.
 
 mod draw;
 mod faults;
@@ -32,7 +34,7 @@ use scope::Scope;
 /// A gap between rows counts as a pause if it is longer than this many times the median gap.
 const PAUSE: u64 = 6;
 
-/// At most one pause is marked for this many rows.
+/// At most one pause is marked per this many rows.
 const ROWS_PER_PAUSE: usize = 8;
 
 /// A sequence diagram before it is drawn.
@@ -40,7 +42,7 @@ const ROWS_PER_PAUSE: usize = 8;
 pub(crate) struct Diagram {
     /// Columns in the order of their first messages.
     participants: Vec<Participant>,
-    /// From the top down.
+    /// The rows, from top to bottom.
     rows: Vec<DiagramRow>,
     brackets: Vec<Bracket>,
     outages: Vec<Outage>,
@@ -51,7 +53,7 @@ pub(crate) struct Diagram {
 struct Outage {
     column: usize,
     from: usize,
-    /// `None` if it lasts beyond the last row.
+    /// `None` if the outage lasts beyond the last row.
     to: Option<usize>,
 }
 
@@ -81,7 +83,6 @@ struct Arrow {
     from: usize,
     to: usize,
     text: String,
-    /// Whether it answers a request.
     is_answer: bool,
     fate: Fate,
 }
@@ -109,9 +110,10 @@ enum BracketKind {
     Missed,
 }
 
-/// The sort key of a row: its time, followed by tie-breakers for events at the same instant.
+/// The sort key of a row: its time, followed by a rank and an index that break ties at the same instant.
 type Slot = (SimTime, u8, usize);
 
+// The ranks of rows at the same instant, from top to bottom.
 const RULES: u8 = 0;
 const ARRIVALS: u8 = 1;
 const NOTES: u8 = 2;
@@ -123,7 +125,7 @@ const VIOLATIONS: u8 = 5;
 struct DrawnMessage<'a> {
     message: &'a Message,
     number: usize,
-    /// Whether the sending gets a row of its own, which makes the arrow slanted.
+    /// Whether the send gets its own row, which makes the arrow slanted.
     is_late: bool,
 }
 
@@ -137,8 +139,8 @@ impl DrawnMessage<'_> {
     }
 
     fn sending(&self) -> Slot {
-        let is_level = !self.is_late && !self.is_lost();
-        if is_level { self.arrival() } else { (self.message.sent, SENDS, self.number) }
+        let is_horizontal = !self.is_late && !self.is_lost();
+        if is_horizontal { self.arrival() } else { (self.message.sent, SENDS, self.number) }
     }
 }
 
@@ -151,7 +153,7 @@ enum Item {
     Arrival(usize),
 }
 
-/// Collects what a diagram shows.
+/// Collects a diagram's items and arranges them in rows and columns.
 struct Draft<'a> {
     recording: &'a Recording,
     names: TraceFormatter<'a>,
@@ -166,86 +168,88 @@ struct Draft<'a> {
 }
 
 impl Diagram {
-    /// Builds the diagram of the events that the filters select, with the violations of the asserted properties.
+    /// Builds the diagram of the events that `filter` selects, including violations of `properties`.
     ///
     /// # Errors
-    /// The filters name something that the run does not have, or select nothing or more than a figure has room for.
+    /// Fails if the filter names something that does not exist in the run, selects nothing, or selects more than fits
+    /// into a figure.
     pub fn from_recording(
         recording: &Recording,
         config: &RunConfig,
-        asked: &TraceFilter,
+        filter: &TraceFilter,
         properties: BTreeSet<Property>,
     ) -> Result<Diagram, InputError> {
         let run = simulate(config, 0, &Checks { properties, ..Checks::default() }.into(), false);
-        let scope = Scope::from_filter(recording, config, asked, &run)?;
+        let scope = Scope::from_filter(recording, config, filter, &run)?;
         let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
-        let flight = |(number, message)| DrawnMessage { message, number, is_late: false };
-        let mut draft = Draft {
+        let to_drawn = |(number, message)| DrawnMessage { message, number, is_late: false };
+        let mut builder = Draft {
             recording,
             names: TraceFormatter { config },
-            flights: shown.enumerate().map(flight).collect(),
+            flights: shown.enumerate().map(to_drawn).collect(),
             scope: &scope,
             items: BTreeMap::new(),
             made: BTreeMap::new(),
             brackets: Vec::new(),
             outages: Vec::new(),
         };
-        draft.add_versions();
-        draft.add_verdicts();
-        draft.add_siblings();
-        draft.add_incidents(faults::incidents(recording, config, &run.end.moves, &scope));
-        draft.add_violations();
-        draft.add_messages();
-        Ok(draft.finish())
+        builder.add_versions();
+        builder.add_verdicts();
+        builder.add_siblings();
+        builder.add_incidents(faults::incidents(recording, config, &run.end.moves, &scope));
+        builder.add_violations();
+        builder.add_messages();
+        Ok(builder.finish())
     }
 }
 
 impl<'a> Draft<'a> {
-    fn takes_part(&self, end: Endpoint) -> bool {
-        self.flights.iter().any(|flight| flight.message.from == end || flight.message.to == end)
+    fn takes_part(&self, endpoint: Endpoint) -> bool {
+        self.flights.iter().any(|drawn| drawn.message.from == endpoint || drawn.message.to == endpoint)
     }
 
-    fn add(&mut self, at: SimTime, rank: u8, item: Item) -> Slot {
-        let slot = (at, rank, self.items.len() + self.flights.len());
+    fn add(&mut self, time: SimTime, rank: u8, item: Item) -> Slot {
+        let slot = (time, rank, self.items.len() + self.flights.len());
         self.items.insert(slot, item);
         slot
     }
 
-    /// The creator of a version: a node, or a client that acts as its own coordinator.
-    fn maker(&self, made: &CreatedVersion) -> Option<Endpoint> {
-        let node = made.version.dot().actor.node();
+    /// Returns the creator of a version: a node, or a client that acts as its own coordinator.
+    fn maker(&self, created: &CreatedVersion) -> Option<Endpoint> {
+        let node = created.version.dot().actor.node();
         if node.index() < self.names.config.node_names.len() {
             return Some(Endpoint::node(node));
         }
-        made.operation.map(|of| Endpoint::client(self.recording.operations[of as usize].session))
+        created.operation.map(|op_index| Endpoint::client(self.recording.operations[op_index as usize].session))
     }
 
     fn add_versions(&mut self) {
-        let made = self.scope.operations.iter().flat_map(|of| &self.recording.operations[*of as usize].made);
-        let made: BTreeSet<u32> = made.copied().collect();
-        for index in made {
-            let made = &self.recording.versions[index as usize];
-            let Some(maker) = self.maker(made).filter(|maker| self.takes_part(*maker)) else { continue };
-            let version = labels::version(self.names, &made.version);
-            let unseen = self.concurrent_predecessor(index);
-            if let Some(lost) = made.lost {
+        let created =
+            self.scope.operations.iter().flat_map(|op_index| &self.recording.operations[*op_index as usize].made);
+        let created: BTreeSet<u32> = created.copied().collect();
+        for index in created {
+            let created = &self.recording.versions[index as usize];
+            let Some(creator) = self.maker(created).filter(|creator| self.takes_part(*creator)) else { continue };
+            let version = labels::version(self.names, &created.version);
+            let concurrent = self.concurrent_predecessor(index);
+            if let Some(lost) = created.lost {
                 self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
             }
             if self.scope.is_client_view {
                 continue;
             }
-            let clause = unseen.map_or(String::new(), |(earlier, _)| {
+            let clause = concurrent.map_or(String::new(), |(earlier, _)| {
                 let earlier = &self.recording.versions[earlier as usize].version;
                 format!(", has not seen {}", self.names.version_id(earlier))
             });
-            let slot = self.add(made.at, NOTES, Item::Note(maker, format!("{version}{clause}")));
-            self.brackets.extend(unseen.map(|(_, earlier)| (earlier, slot, BracketKind::Concurrent)));
+            let slot = self.add(created.at, NOTES, Item::Note(creator, format!("{version}{clause}")));
+            self.brackets.extend(concurrent.map(|(_, earlier)| (earlier, slot, BracketKind::Concurrent)));
             self.made.insert(index, slot);
         }
     }
 
-    /// The latest earlier write to the same key that the write `later` had not seen. Returns `None` under last write
-    /// wins, where concurrency is not tracked.
+    /// Returns the latest earlier write to the same key that the write `later` had not seen. Returns `None` under last
+    /// write wins, where concurrency is not tracked.
     fn concurrent_predecessor(&self, later: u32) -> Option<(u32, Slot)> {
         if self.names.config.node.versioning.scheme == Scheme::LastWriteWins {
             return None;
@@ -258,31 +262,31 @@ impl<'a> Draft<'a> {
 
     /// Adds notes for the outcomes that no response shows: failures, and the writes that reads missed.
     fn add_verdicts(&mut self) {
-        for &of in &self.scope.operations {
-            let operation = &self.recording.operations[of as usize];
-            let Some(ends) = operation.ends else { continue };
+        for &index in &self.scope.operations {
+            let operation = &self.recording.operations[index as usize];
+            let Some(ended_at) = operation.ends else { continue };
             let client = Endpoint::client(operation.session);
             if let Some(text) = labels::verdict(self.recording, self.names, operation) {
                 let item =
                     if operation.missed > 0 { Item::Violation(Some(client), text) } else { Item::Note(client, text) };
-                let slot = self.add(ends, VERDICTS, item);
+                let slot = self.add(ended_at, VERDICTS, item);
                 let missed = operation.missed_versions.iter().filter_map(|missed| self.made.get(missed));
                 self.brackets.extend(missed.map(|missed| (*missed, slot, BracketKind::Missed)));
             }
         }
     }
 
-    /// Adds a note wherever a replica stores a version of these operations as a sibling of others.
+    /// Adds a note wherever a replica stores one of the diagram's versions as a sibling of others.
     fn add_siblings(&mut self) {
         let Scope { from: first, to: last, ref keys, .. } = *self.scope;
-        let made =
+        let is_drawn =
             |version: &Version| self.recording.index_of(version).is_some_and(|index| self.made.contains_key(&index));
         let mut before: BTreeMap<(NodeId, KeyId), &[Version]> = BTreeMap::new();
         let mut shown = Vec::new();
         for stored in self.recording.stored.iter().filter(|stored| stored.at <= last && keys.contains(&stored.key)) {
             let before = before.insert((stored.node, stored.key), &stored.versions).unwrap_or_default();
-            let is_news = stored.versions.iter().any(|version| !before.contains(version) && made(version));
-            if is_news && stored.versions.len() > 1 && stored.at >= first {
+            let has_new_version = stored.versions.iter().any(|version| !before.contains(version) && is_drawn(version));
+            if has_new_version && stored.versions.len() > 1 && stored.at >= first {
                 shown.push(stored);
             }
         }
@@ -326,55 +330,57 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Gives messages their rows.
+    /// Assigns rows to messages.
     fn add_messages(&mut self) {
-        // A message must not appear to be sent after its sender's later events. Giving one sending its own row may put
-        // another message out of order, so this repeats.
-        while let Some(late) = self.flights.iter().position(|flight| self.is_out_of_order(flight)) {
-            self.flights[late].is_late = true;
+        // A message must not appear to be sent after its sender's later events. Giving one send its own row may put
+        // another message out of order, so repeat until none is.
+        while let Some(index) = self.flights.iter().position(|drawn| self.is_out_of_order(drawn)) {
+            self.flights[index].is_late = true;
         }
-        for (number, flight) in self.flights.iter().enumerate() {
-            self.items.insert(flight.sending(), Item::Sending(number));
-            if flight.is_late {
-                self.items.insert(flight.arrival(), Item::Arrival(number));
+        for (number, drawn) in self.flights.iter().enumerate() {
+            self.items.insert(drawn.sending(), Item::Sending(number));
+            if drawn.is_late {
+                self.items.insert(drawn.arrival(), Item::Arrival(number));
             }
         }
     }
 
-    fn is_out_of_order(&self, flight: &DrawnMessage<'_>) -> bool {
-        let sender = flight.message.from;
-        let sent = flight.message.sent;
-        let slot = flight.sending();
-        if flight.is_late || flight.is_lost() {
+    fn is_out_of_order(&self, drawn: &DrawnMessage<'_>) -> bool {
+        let sender = drawn.message.from;
+        let sent = drawn.message.sent;
+        let slot = drawn.sending();
+        if drawn.is_late || drawn.is_lost() {
             return false;
         }
-        let ends = self.flights.iter().flat_map(|other| {
+        let message_events = self.flights.iter().flat_map(|other| {
             let sending = (other.message.from, other.message.sent, other.sending());
             let arrival = (other.message.to, other.message.arrives, other.arrival());
             [Some(sending), (!other.is_lost()).then_some(arrival)].into_iter().flatten()
         });
         let notes = self.items.iter().filter_map(|(slot, item)| match item {
-            Item::Note(at, _) | Item::Violation(Some(at), _) => Some((*at, slot.0, *slot)),
+            Item::Note(endpoint, _) | Item::Violation(Some(endpoint), _) => Some((*endpoint, slot.0, *slot)),
             _ => None,
         });
-        ends.chain(notes).any(|(at, when, place)| at == sender && when > sent && place < slot)
+        message_events
+            .chain(notes)
+            .any(|(endpoint, time, other_slot)| endpoint == sender && time > sent && other_slot < slot)
     }
 
     fn finish(self) -> Diagram {
         let mut diagram = Diagram::default();
-        for end in self.flights.iter().flat_map(|flight| [flight.message.from, flight.message.to]) {
-            diagram.column(end, self.names);
+        for endpoint in self.flights.iter().flat_map(|drawn| [drawn.message.from, drawn.message.to]) {
+            diagram.column(endpoint, self.names);
         }
-        let row_of = self.add_rows(&mut diagram);
+        let row_by_slot = self.add_rows(&mut diagram);
 
-        for (from, to, why) in &self.brackets {
-            diagram.brackets.push(Bracket { rows: (row_of[from], row_of[to]), why: *why });
+        for (from, to, kind) in &self.brackets {
+            diagram.brackets.push(Bracket { rows: (row_by_slot[from], row_by_slot[to]), why: *kind });
         }
         for (from, to) in &self.outages {
-            let DiagramRow::Note(column, _) = diagram.rows[row_of[from]] else {
+            let DiagramRow::Note(column, _) = diagram.rows[row_by_slot[from]] else {
                 unreachable!("an outage begins at a note")
             };
-            diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
+            diagram.outages.push(Outage { column, from: row_by_slot[from], to: to.map(|to| row_by_slot[&to]) });
         }
         if self.flights.is_empty() {
             for node in &self.scope.nodes {
@@ -390,7 +396,7 @@ impl<'a> Draft<'a> {
         diagram
     }
 
-    /// A horizontal arrow is in the row of its arrival, but the message was sent earlier.
+    /// Returns the time at which an item starts. A horizontal arrow is in the row of its arrival, but was sent earlier.
     fn begin_of(&self, slot: &Slot, item: &Item) -> SimTime {
         match item {
             Item::Sending(number) => self.flights[*number].message.sent,
@@ -398,53 +404,53 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds a row for each item, and the time after each pause. Returns the row of each slot.
+    /// Adds a row for each item and a time marker after each pause. Returns the row index of each slot.
     fn add_rows(&self, diagram: &mut Diagram) -> BTreeMap<Slot, usize> {
-        let is_dated = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
+        let always_shows_time = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
         let times: Vec<SimTime> = self
             .items
             .iter()
-            .filter(|(slot, _)| !is_dated(slot))
+            .filter(|(slot, _)| !always_shows_time(slot))
             .map(|(slot, item)| self.begin_of(slot, item))
             .collect();
-        let steps = TimeStepLimits::from_times(&times);
+        let thresholds = TimeStepLimits::from_times(&times);
 
-        let mut row_of: BTreeMap<Slot, usize> = BTreeMap::new();
-        let mut sent_in = vec![0; self.flights.len()];
-        let mut before = None;
+        let mut row_by_slot: BTreeMap<Slot, usize> = BTreeMap::new();
+        let mut send_rows = vec![0; self.flights.len()];
+        let mut previous_time = None;
         for (slot, item) in &self.items {
-            let begin = self.begin_of(slot, item);
-            let longest = match item {
+            let start = self.begin_of(slot, item);
+            let max_gap = match item {
                 // A reader looks up faults and violations by their times.
-                _ if is_dated(slot) => Span::ZERO,
-                Item::Sending(number) if self.flights[*number].message.operation.is_none() => steps.usual,
-                _ => steps.unmarked,
+                _ if always_shows_time(slot) => Span::ZERO,
+                Item::Sending(number) if self.flights[*number].message.operation.is_none() => thresholds.usual,
+                _ => thresholds.unmarked,
             };
-            if before.is_none_or(|before| begin.since(before) > longest) {
-                diagram.rows.push(DiagramRow::Time(begin));
+            if previous_time.is_none_or(|previous_time| start.since(previous_time) > max_gap) {
+                diagram.rows.push(DiagramRow::Time(start));
             }
 
-            let is_same_instant = before.replace(slot.0) == Some(begin);
-            row_of.insert(*slot, diagram.rows.len());
+            let is_same_instant = previous_time.replace(slot.0) == Some(start);
+            row_by_slot.insert(*slot, diagram.rows.len());
             let row = match item {
                 Item::Rule(text) => DiagramRow::Rule(text.clone()),
-                Item::Note(at, text) => DiagramRow::Note(diagram.column(*at, self.names), text.clone()),
-                Item::Violation(at, text) => {
-                    DiagramRow::Violation(at.map(|at| diagram.column(at, self.names)), text.clone())
+                Item::Note(endpoint, text) => DiagramRow::Note(diagram.column(*endpoint, self.names), text.clone()),
+                Item::Violation(endpoint, text) => {
+                    DiagramRow::Violation(endpoint.map(|endpoint| diagram.column(endpoint, self.names)), text.clone())
                 }
                 Item::Arrival(number) => {
-                    DiagramRow::Arrival(sent_in[*number], self.arrow(&self.flights[*number], diagram))
+                    DiagramRow::Arrival(send_rows[*number], self.arrow(&self.flights[*number], diagram))
                 }
                 Item::Sending(number) => {
                     let arrow = self.arrow(&self.flights[*number], diagram);
-                    sent_in[*number] = diagram.rows.len();
+                    send_rows[*number] = diagram.rows.len();
                     // A message that goes to several receivers at the same time is labelled only once.
                     if let Some(DiagramRow::Message(last)) = diagram.rows.last()
                         && (last.fate, last.from, &last.text) == (Fate::ArrivesLater, arrow.from, &arrow.text)
                         && arrow.fate == Fate::ArrivesLater
                         && is_same_instant
                     {
-                        sent_in[*number] -= 1;
+                        send_rows[*number] -= 1;
                         continue;
                     }
                     DiagramRow::Message(arrow)
@@ -452,12 +458,12 @@ impl<'a> Draft<'a> {
             };
             diagram.rows.push(row);
         }
-        row_of
+        row_by_slot
     }
 
-    fn arrow(&self, flight: &DrawnMessage<'_>, diagram: &mut Diagram) -> Arrow {
-        let message = flight.message;
-        let fate = match (flight.is_lost(), flight.is_late) {
+    fn arrow(&self, drawn: &DrawnMessage<'_>, diagram: &mut Diagram) -> Arrow {
+        let message = drawn.message;
+        let fate = match (drawn.is_lost(), drawn.is_late) {
             (true, _) => Fate::Lost,
             (false, true) => Fate::ArrivesLater,
             (false, false) => Fate::Arrives,
@@ -472,7 +478,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The name by which a violation refers to this request's operation, so that a reader can find the arrow.
+    /// Returns the name by which a violation refers to this request's operation, so that a reader can find the arrow.
     fn name_in_violations(&self, message: &Message) -> Option<String> {
         if message.leg != Leg::ClientRequest {
             return None;
@@ -484,9 +490,9 @@ impl<'a> Draft<'a> {
 }
 
 impl Diagram {
-    /// The index of a client's or node's column, which is added if it does not exist yet.
-    fn column(&mut self, end: Endpoint, names: TraceFormatter<'_>) -> usize {
-        let participant = Participant { name: names.endpoint(end), is_client: end.as_client().is_some() };
+    /// Returns the index of a client's or node's column, adding the column if necessary.
+    fn column(&mut self, endpoint: Endpoint, names: TraceFormatter<'_>) -> usize {
+        let participant = Participant { name: names.endpoint(endpoint), is_client: endpoint.as_client().is_some() };
         self.participants.iter().position(|known| *known == participant).unwrap_or_else(|| {
             self.participants.push(participant);
             self.participants.len() - 1
@@ -494,23 +500,23 @@ impl Diagram {
     }
 }
 
-/// Thresholds for the time between one row and the next.
+/// Thresholds for the time gap between consecutive rows.
 struct TimeStepLimits {
-    /// A longer step is a pause.
+    /// Longer gaps are pauses.
     usual: Span,
-    /// Where operations have many pauses, only those longer than this get a row.
+    /// Only longer gaps get a time marker. This exceeds `pause` if the operations have many pauses.
     unmarked: Span,
 }
 
 impl TimeStepLimits {
     fn from_times(times: &[SimTime]) -> TimeStepLimits {
         // The times are not sorted, since a message may be sent before the time of the row above it.
-        let steps = times.windows(2).map(|pair| pair[1].since(pair[0]));
-        let mut steps: Vec<Span> = steps.filter(|step| step.0 > 0).collect();
-        sort::ascending(&mut steps);
-        let usual = steps.get(steps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
-        let shorter =
-            steps.len().checked_sub(2 + times.len() / ROWS_PER_PAUSE).map_or(Span::ZERO, |index| steps[index]);
-        TimeStepLimits { usual, unmarked: usual.max(shorter) }
+        let gaps = times.windows(2).map(|pair| pair[1].since(pair[0]));
+        let mut gaps: Vec<Span> = gaps.filter(|gap| gap.0 > 0).collect();
+        sort::ascending(&mut gaps);
+        let pause = gaps.get(gaps.len() / 2).map_or(Span::MAX, |median| *median * PAUSE);
+        let marker_cutoff =
+            gaps.len().checked_sub(2 + times.len() / ROWS_PER_PAUSE).map_or(Span::ZERO, |index| gaps[index]);
+        TimeStepLimits { usual: pause, unmarked: pause.max(marker_cutoff) }
     }
 }

@@ -1,4 +1,4 @@
-//! The part of a run that a diagram shows: the messages that the filters select, and whatever else touches their keys.
+//! Selects the part of a run that a diagram shows: the messages that match the filter, and other events on their keys.
 
 use std::collections::BTreeSet;
 
@@ -15,22 +15,23 @@ use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::trace::{Kind, TraceFilter};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// The largest number of selected messages that a reader can follow in a diagram.
+/// The maximum number of selected messages. A reader cannot follow more in one diagram.
 const MESSAGES_MAX: usize = 60;
 
-/// The largest number of background messages that are added. The user did not select them, so any excess is dropped
-/// without an error.
+/// The maximum number of background messages to add. The user did not select them, so any excess is dropped without an
+/// error.
 const BACKGROUND_MAX: usize = 20;
 
-/// Replicas that take part in no message get columns only up to this number of nodes.
+/// Replicas that take part in no message get columns only if the diagram then has at most this many nodes.
 const NODES_MAX: usize = 12;
 
+/// The messages, operations, keys, nodes and time range of a diagram.
 pub(super) struct Scope {
     /// Indices of the messages.
     pub messages: BTreeSet<u32>,
     /// The number of background messages about the diagram's keys that are not drawn.
     pub omitted_count: usize,
-    /// Indices of the operations that the messages serve.
+    /// Indices of the operations that the messages belong to.
     pub operations: BTreeSet<u32>,
     pub keys: BTreeSet<KeyId>,
     /// The nodes whose faults are drawn on their columns.
@@ -52,24 +53,28 @@ struct Candidate<'a> {
 }
 
 impl Scope {
+    /// Computes the scope that `filter` selects.
+    ///
     /// # Errors
-    /// If the filters name something that the run does not have, or select nothing or too much.
+    /// Fails if the filter names something that does not exist in the run, or selects nothing or too much.
     pub fn from_filter(
         recording: &Recording,
         config: &RunConfig,
-        asked: &TraceFilter,
+        filter: &TraceFilter,
         run: &RunResult,
     ) -> Result<Scope, InputError> {
         let names = TraceFormatter { config };
         let message = |index: &u32| &recording.messages[*index as usize];
-        let selected = asked.messages(recording, config)?.into_iter().chain(client_messages(recording, config, asked)?);
+        let selected =
+            filter.messages(recording, config)?.into_iter().chain(client_messages(recording, config, filter)?);
         let messages: BTreeSet<u32> = selected.filter(|index| message(index).from != message(index).to).collect();
         let operations: BTreeSet<u32> = messages.iter().filter_map(|index| message(index).operation).collect();
         if messages.len() > MESSAGES_MAX {
             return Err(too_many_messages_error(recording, names, messages.len(), &operations));
         }
-        let mut keys: BTreeSet<KeyId> = operations.iter().map(|of| recording.operations[*of as usize].key).collect();
-        for name in &asked.keys {
+        let mut keys: BTreeSet<KeyId> =
+            operations.iter().map(|op_index| recording.operations[*op_index as usize].key).collect();
+        for name in &filter.keys {
             keys.insert(names.parse_key(name)?);
         }
         let mut scope = Scope {
@@ -78,14 +83,14 @@ impl Scope {
             operations,
             keys,
             nodes: BTreeSet::new(),
-            from: asked.from.unwrap_or(SimTime::ZERO),
-            to: asked.to.unwrap_or(recording.end),
-            is_unfiltered: asked.keys.is_empty() && asked.ops.is_empty() && asked.nodes.is_empty(),
-            is_client_view: !asked.kinds.is_empty()
-                && asked.kinds.iter().all(|kind| matches!(kind, Kind::Operations | Kind::Faults)),
+            from: filter.from.unwrap_or(SimTime::ZERO),
+            to: filter.to.unwrap_or(recording.end),
+            is_unfiltered: filter.keys.is_empty() && filter.ops.is_empty() && filter.nodes.is_empty(),
+            is_client_view: !filter.kinds.is_empty()
+                && filter.kinds.iter().all(|kind| matches!(kind, Kind::Operations | Kind::Faults)),
             violations: violations(recording, config, run),
         };
-        if !asked.ops.is_empty() {
+        if !filter.ops.is_empty() {
             // The time range starts empty, and is then widened to cover the selected operations.
             scope.from = SimTime::MAX;
             scope.to = SimTime::ZERO;
@@ -95,34 +100,34 @@ impl Scope {
         if scope.is_unfiltered && scope.keys.is_empty() {
             scope.keys = recording.keys();
         }
-        if asked.kinds.is_empty() {
-            scope.add_background(recording, config, asked)?;
+        if filter.kinds.is_empty() {
+            scope.add_background(recording, config, filter)?;
             scope.cover_messages(recording);
         }
-        scope.select_nodes(recording, names, asked)?;
+        scope.select_nodes(recording, names, filter)?;
         if scope.messages.is_empty() && (scope.violations.is_empty() || scope.nodes.is_empty()) {
             return Err(InputError::new("there is no message to draw"));
         }
         Ok(scope)
     }
 
-    pub fn covers(&self, at: SimTime) -> bool {
-        (self.from..=self.to).contains(&at)
+    pub fn covers(&self, time: SimTime) -> bool {
+        (self.from..=self.to).contains(&time)
     }
 
     fn versions<'a>(&self, recording: &'a Recording) -> impl Iterator<Item = &'a CreatedVersion> {
-        let made = self.operations.iter().flat_map(|of| &recording.operations[*of as usize].made);
-        made.map(|index| &recording.versions[*index as usize])
+        let created = self.operations.iter().flat_map(|op_index| &recording.operations[*op_index as usize].made);
+        created.map(|index| &recording.versions[*index as usize])
     }
 
     /// Widens the time range to cover the messages, the ends of their operations, and the loss of versions that these
     /// wrote.
     fn cover_messages(&mut self, recording: &Recording) {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
-        let ends = self.operations.iter().filter_map(|of| recording.operations[*of as usize].ends);
-        let losses = self.versions(recording).filter_map(|made| made.lost);
+        let ends = self.operations.iter().filter_map(|op_index| recording.operations[*op_index as usize].ends);
+        let losses = self.versions(recording).filter_map(|created| created.lost);
         let times = messages.flat_map(|message| [message.sent, message.arrives]).chain(ends).chain(losses);
-        (self.from, self.to) = times.fold((self.from, self.to), |(from, to), at| (from.min(at), to.max(at)));
+        (self.from, self.to) = times.fold((self.from, self.to), |(from, to), time| (from.min(time), to.max(time)));
     }
 
     fn select_violations(&mut self) {
@@ -142,14 +147,14 @@ impl Scope {
         &mut self,
         recording: &Recording,
         config: &RunConfig,
-        asked: &TraceFilter,
+        filter: &TraceFilter,
     ) -> Result<(), InputError> {
-        let mut candidates = self.background_candidates(recording, config, asked)?;
-        let losses = self.versions(recording).filter_map(|made| made.lost);
+        let mut candidates = self.background_candidates(recording, config, filter)?;
+        let losses = self.versions(recording).filter_map(|created| created.lost);
         let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
-        let is_empty = |message: &Message, key| message.versions_of(key).next().is_none();
+        let has_no_versions = |message: &Message, key| message.versions_of(key).next().is_none();
         sort::by_key(&mut candidates, |Candidate { message, key, .. }| {
-            (is_empty(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
+            (has_no_versions(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
         });
         let count = candidates.len();
 
@@ -157,10 +162,11 @@ impl Scope {
         // drawn.
         let mut seen = BTreeSet::new();
         candidates.retain(|Candidate { message, key, .. }| {
-            let is_empty = is_empty(message, *key);
+            let has_no_versions = has_no_versions(message, *key);
             let is_lost = message.end.is_lost();
             let purpose = message.listing.as_ref().map(|listing| listing.purpose);
-            !(is_empty || is_lost) || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
+            !(has_no_versions || is_lost)
+                || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
         });
         candidates.truncate(BACKGROUND_MAX);
         self.omitted_count = count - candidates.len();
@@ -172,10 +178,10 @@ impl Scope {
         &self,
         recording: &'r Recording,
         config: &RunConfig,
-        asked: &TraceFilter,
+        filter: &TraceFilter,
     ) -> Result<Vec<Candidate<'r>>, InputError> {
         let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
-        let background = TraceFilter { kinds, ops: Vec::new(), ..asked.clone() };
+        let background = TraceFilter { kinds, ops: Vec::new(), ..filter.clone() };
         let mut candidates = Vec::new();
         for index in background.messages(recording, config)? {
             let message = &recording.messages[index as usize];
@@ -193,7 +199,8 @@ impl Scope {
     }
 
     fn has_a_write_in(&self, message: &Message, recording: &Recording) -> bool {
-        self.versions(recording).any(|made| message.versions_of(made.key).any(|carried| carried.same(&made.version)))
+        self.versions(recording)
+            .any(|created| message.versions_of(created.key).any(|carried| carried.same(&created.version)))
     }
 
     /// Selects the senders and receivers of the messages, the nodes that a violation names, and the nodes that own or
@@ -202,36 +209,38 @@ impl Scope {
         &mut self,
         recording: &Recording,
         names: TraceFormatter<'_>,
-        asked: &TraceFilter,
+        filter: &TraceFilter,
     ) -> Result<(), InputError> {
         let messages = self.messages.iter().map(|index| &recording.messages[*index as usize]);
-        self.nodes = messages.flat_map(|message| [message.from, message.to]).filter_map(|end| end.as_node()).collect();
-        for name in &asked.nodes {
+        self.nodes =
+            messages.flat_map(|message| [message.from, message.to]).filter_map(|endpoint| endpoint.as_node()).collect();
+        for name in &filter.nodes {
             self.nodes.insert(names.parse_node(name)?);
         }
-        let all = (0..names.config.node_names.len() as u32).map(NodeId);
+        let all_nodes = (0..names.config.node_names.len() as u32).map(NodeId);
         let is_named = |node: &NodeId| self.violations.iter().any(|violation| violation.nodes.contains(node));
-        self.nodes.extend(all.filter(is_named));
-        let is_shown = |at, key| at <= self.to && self.keys.contains(&key);
+        self.nodes.extend(all_nodes.filter(is_named));
+        let is_shown = |time, key| time <= self.to && self.keys.contains(&key);
         let holders =
             recording.stored.iter().filter(|stored| is_shown(stored.at, stored.key)).map(|stored| stored.node);
         let stand_ins = recording.hints.iter().filter(|hint| is_shown(hint.at, hint.key)).map(|hint| hint.holder);
         let lists = recording.lists.iter().filter(|list| is_shown(list.at, list.key));
         let owners = lists.flat_map(|list| list.nodes.iter().copied().take(list.owners.into()));
-        let wider: BTreeSet<NodeId> = holders.chain(stand_ins).chain(owners).chain(self.nodes.clone()).collect();
-        if asked.nodes.is_empty() && wider.len() <= NODES_MAX {
-            self.nodes = wider;
+        let with_replicas: BTreeSet<NodeId> =
+            holders.chain(stand_ins).chain(owners).chain(self.nodes.clone()).collect();
+        if filter.nodes.is_empty() && with_replicas.len() <= NODES_MAX {
+            self.nodes = with_replicas;
         }
         Ok(())
     }
 }
 
-/// The client requests and responses that represent operations in a diagram, if the filter selects that kind.
-fn client_messages(recording: &Recording, config: &RunConfig, asked: &TraceFilter) -> Result<Vec<u32>, InputError> {
-    if !asked.kinds.contains(&Kind::Operations) {
+/// Returns the client requests and responses that represent operations in a diagram, if the filter selects that kind.
+fn client_messages(recording: &Recording, config: &RunConfig, filter: &TraceFilter) -> Result<Vec<u32>, InputError> {
+    if !filter.kinds.contains(&Kind::Operations) {
         return Ok(Vec::new());
     }
-    let mut messages = TraceFilter { kinds: vec![Kind::Messages], ..asked.clone() }.messages(recording, config)?;
+    let mut messages = TraceFilter { kinds: vec![Kind::Messages], ..filter.clone() }.messages(recording, config)?;
     // The message type cannot decide this, since a client that is its own coordinator sends its requests to the
     // replicas.
     let has_client = |message: &Message| message.from.as_client().or(message.to.as_client()).is_some();
@@ -239,15 +248,15 @@ fn client_messages(recording: &Recording, config: &RunConfig, asked: &TraceFilte
     Ok(messages)
 }
 
-/// The error for too many messages, which suggests a narrower filter.
+/// Builds the error for too many messages, which suggests a narrower filter.
 fn too_many_messages_error(
     recording: &Recording,
     names: TraceFormatter<'_>,
     count: usize,
     operations: &BTreeSet<u32>,
 ) -> InputError {
-    let wholes = operations.iter().map(|at| &recording.operations[*at as usize]);
-    let first = wholes.map(|operation| names.op(operation.id, operation.step)).next();
+    let recorded = operations.iter().map(|index| &recording.operations[*index as usize]);
+    let first = recorded.map(|operation| names.op(operation.id, operation.step)).next();
     let example = first.map_or(String::new(), |name| format!(", like --op {name}"));
     InputError::new(format!(
         "{count} messages, but a diagram has room for {MESSAGES_MAX}: narrow it with --op, --key, --node, --kind, --from and --to{example}"

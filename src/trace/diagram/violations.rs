@@ -1,4 +1,4 @@
-//! The violations that a diagram marks: of the properties that a scenario asserts, and of the expectations of its steps.
+//! Collects the violations that a diagram marks: violated properties and failed step expectations.
 
 use std::collections::BTreeSet;
 
@@ -16,17 +16,17 @@ pub(crate) struct Violation {
     pub at: SimTime,
     pub keys: BTreeSet<KeyId>,
     pub nodes: Vec<NodeId>,
-    /// The property or the step.
+    /// The name of the property or step.
     pub subject: String,
     pub example: String,
-    /// The step that did not go as expected.
+    /// The step whose expectation failed.
     step: Option<u32>,
     /// The operation that the example names.
     operation: Option<OpId>,
 }
 
 impl Violation {
-    /// The name by which this violation mentions the operation, if it does.
+    /// Returns the name by which this violation mentions the operation, if it does.
     pub fn name_of(&self, operation: &Operation, names: TraceFormatter<'_>) -> Option<String> {
         match self.step {
             Some(step) => (operation.step == Some(step)).then(|| names.step(step)),
@@ -35,7 +35,7 @@ impl Violation {
     }
 }
 
-/// The first violation of each property that was judged, and every step that did not go as expected.
+/// Returns the first violation of each checked property, and every step whose expectation failed.
 pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunResult) -> Vec<Violation> {
     let names = TraceFormatter { config };
     let mut found = Vec::new();
@@ -55,13 +55,13 @@ pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
     for result in &run.end.steps {
         let Some(deviations) = result.broken.as_ref().filter(|deviations| !deviations.is_empty()) else { continue };
         let operation = recording.operations.iter().find(|operation| operation.step == Some(result.step));
-        let began = recording.steps.iter().find(|(_, step)| *step == result.step).map(|(at, _)| *at);
+        let started_at = recording.steps.iter().find(|(_, step)| *step == result.step).map(|(time, _)| *time);
         let key = match config.steps[result.step as usize].action {
             Action::Inspect(Inspect::Key(key)) => Some(key),
             _ => operation.map(|operation| operation.key),
         };
         found.push(Violation {
-            at: operation.map_or(began, |operation| operation.ends).unwrap_or(recording.end),
+            at: operation.map_or(started_at, |operation| operation.ends).unwrap_or(recording.end),
             keys: key.into_iter().collect(),
             nodes: nodes_of(&config.steps[result.step as usize]),
             subject: format!("step {}", names.step(result.step)),
@@ -73,7 +73,7 @@ pub(crate) fn violations(recording: &Recording, config: &RunConfig, run: &RunRes
     found
 }
 
-/// The nodes that a step inspects, or that its expectation names.
+/// Returns the nodes that a step inspects or that its expectation names.
 fn nodes_of(step: &Step) -> Vec<NodeId> {
     let mut nodes = if let Action::Inspect(Inspect::Node(node)) = step.action { vec![node] } else { Vec::new() };
     if let Some(expect) = &step.expect {

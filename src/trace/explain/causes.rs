@@ -1,4 +1,4 @@
-//! Finds the write that a read has missed, and the mechanism by which it has.
+//! Finds the write that a read missed, and classifies the cause.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::protocol::operation::operation_of;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
-/// Why a read misses a write.
+/// The reason why a read missed a write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Cause {
     NoOverlap,
@@ -46,30 +46,33 @@ impl WriteTracker<'_> {
         self.names.config.node.versioning.scheme == Scheme::LastWriteWins
     }
 
-    /// The latest write that a read had to return by a property, and has not. With it comes the earlier read that
-    /// returned it, if that is what binds this one.
+    /// Returns the latest write that `property` required the read to return, but that it missed. If the requirement
+    /// stems from an earlier read that returned the write, that read is returned too.
     pub(super) fn missed_by(&self, read: &Operation, property: Property) -> Option<(&Operation, Option<&Operation>)> {
-        let is_of_session = matches!(property, Property::ReadYourWrites | Property::MonotonicReads);
-        let binds = |earlier: &Operation| {
-            earlier.is_acknowledged_by(read.began) && (!is_of_session || earlier.id.session() == read.id.session())
+        let is_session_property = matches!(property, Property::ReadYourWrites | Property::MonotonicReads);
+        let constrains_read = |earlier: &Operation| {
+            earlier.is_acknowledged_by(read.began)
+                && (!is_session_property || earlier.id.session() == read.id.session())
         };
-        let bound = self.of_key(Some(read.key)).rev().filter(|earlier| binds(earlier)).flat_map(|earlier| {
-            let is_read = earlier.kind == OpKind::Get;
-            let written = if !is_read && property != Property::MonotonicReads { Some((earlier, None)) } else { None };
-            let follows_reads = matches!(property, Property::MonotonicReads | Property::Linearizable);
-            let versions: &[_] = if follows_reads { &earlier.read } else { &[] };
-            let returned = versions.iter().filter_map(|version| self.write_of(version));
-            returned.map(move |write| (write, Some(earlier))).chain(written)
-        });
-        // Whatever lies further back, one of these has replaced or hidden it.
-        bound.take(64).find(|(write, _)| write.version.is_some() && !self.shows(read, write))
+        let required =
+            self.of_key(Some(read.key)).rev().filter(|earlier| constrains_read(earlier)).flat_map(|earlier| {
+                let is_read = earlier.kind == OpKind::Get;
+                let written =
+                    if !is_read && property != Property::MonotonicReads { Some((earlier, None)) } else { None };
+                let follows_reads = matches!(property, Property::MonotonicReads | Property::Linearizable);
+                let versions: &[_] = if follows_reads { &earlier.read } else { &[] };
+                let returned = versions.iter().filter_map(|version| self.write_of(version));
+                returned.map(move |write| (write, Some(earlier))).chain(written)
+            });
+        // Any older write has been replaced or hidden by one of these.
+        required.take(64).find(|(write, _)| write.version.is_some() && !self.shows(read, write))
     }
 
     fn write_of(&self, version: &Version) -> Option<&Operation> {
         self.operation(operation_of(version.write()))
     }
 
-    /// Whether a read returns a write, or something newer.
+    /// Returns whether a read returned `write` or something newer.
     fn shows(&self, read: &Operation, write: &Operation) -> bool {
         if read.returns(write) {
             return true;
@@ -89,42 +92,48 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// Whether a write descends from another by the contexts of clients, whatever its clock says.
+    /// Returns whether `later` descends from `earlier` according to the client contexts, regardless of its clock.
     fn has_seen(&self, later: &Operation, earlier: &Operation) -> bool {
-        let mut open = later.parents.clone();
+        let mut stack = later.parents.clone();
         let mut seen = BTreeSet::new();
         while !seen.contains(&earlier.id)
-            && let Some(parent) = open.pop()
+            && let Some(parent) = stack.pop()
         {
             let is_new = seen.insert(parent);
-            let may_lead_there = self.operation(parent).filter(|write| is_new && write.began >= earlier.began);
-            open.extend(may_lead_there.iter().flat_map(|write| &write.parents));
+            let candidate = self.operation(parent).filter(|write| is_new && write.began >= earlier.began);
+            stack.extend(candidate.iter().flat_map(|write| &write.parents));
         }
         seen.contains(&earlier.id)
     }
 
-    /// Whether a write has the right to replace another.
+    /// Returns whether `later` is entitled to replace `earlier`.
     pub(super) fn replaces(&self, later: &Operation, earlier: &Operation) -> bool {
         self.has_seen(later, earlier) || self.has_timestamps() && !later.is_part && later.ended_at() > earlier.began
     }
 
-    /// The write that has taken the place of the last copy of another. A copy that a fault has destroyed had none.
+    /// Returns the write that displaced the last copy of `write`. A copy that a fault destroyed has no replacement.
     pub(super) fn rival_of(&self, write: &Operation) -> Option<&Operation> {
-        let rivals = write.fates.iter().enumerate().filter_map(|(at, (_, node, fate))| {
-            let Fate::Displaced(by) = fate else { return None };
+        let replacements = write.fates.iter().enumerate().filter_map(|(index, (_, node, fate))| {
+            let Fate::Displaced(winner) = fate else { return None };
             let before =
-                write.fates[..at].iter().rfind(|(_, replica, fate)| replica == node && !fate.is_of_a_message());
-            Some((self.operation(*by)?, matches!(before, Some((.., Fate::Stored | Fate::Hinted(_))))))
+                write.fates[..index].iter().rfind(|(_, replica, fate)| replica == node && !fate.is_of_a_message());
+            Some((self.operation(*winner)?, matches!(before, Some((.., Fate::Stored | Fate::Hinted(_))))))
         });
-        let is_successor = |rival: &Operation| rival.began > write.began && self.replaces(rival, write);
-        let successor = rivals.clone().find(|(rival, was_held)| *was_held && is_successor(rival));
-        successor.or(rivals.clone().find(|(rival, _)| !is_successor(rival))).map(|(rival, _)| rival)
+        let is_successor =
+            |replacement: &Operation| replacement.began > write.began && self.replaces(replacement, write);
+        let successor = replacements.clone().find(|(replacement, was_held)| *was_held && is_successor(replacement));
+        successor
+            .or(replacements.clone().find(|(replacement, _)| !is_successor(replacement)))
+            .map(|(replacement, _)| replacement)
     }
 
-    /// The write that a read returns in the place of one that a replica has given it, or would have.
+    /// Returns the write that hides `write` from a read: one that the read returns instead, although a replica gave it
+    /// `write` or would have done so.
     pub(super) fn hider(&self, read: &Operation, write: &Operation) -> Option<&Operation> {
         read.counted.iter().find_map(|node| match write.fate_at(*node, read.answered_at(*node))?.1 {
-            Fate::Displaced(by) => self.operation(by).filter(|by| read.returns(by) || !self.replaces(by, write)),
+            Fate::Displaced(winner) => {
+                self.operation(winner).filter(|winner| read.returns(winner) || !self.replaces(winner, write))
+            }
             Fate::Stored if !read.has_stand_in() => read.read.iter().find_map(|version| self.write_of(version)),
             _ => None,
         })
@@ -146,22 +155,22 @@ impl WriteTracker<'_> {
         if has_new_owner || counts_a_former_owner(read) || counts_a_former_owner(write) {
             return Cause::OwnersChanged;
         }
-        let are_too_small = overlap.is_empty() && read.counted.len() + write.counted.len() <= write.owners.len();
-        if !are_too_small && (read.has_stand_in() || write.has_stand_in()) {
+        let quorums_too_small = overlap.is_empty() && read.counted.len() + write.counted.len() <= write.owners.len();
+        if !quorums_too_small && (read.has_stand_in() || write.has_stand_in()) {
             return Cause::StandIn;
         }
 
-        // Waiting for that replica too would not have helped the write.
-        let has_lost_it = |node: &NodeId| self.loss_at(write, *node, read.answered_at(*node)).is_some();
-        if read.counted.iter().any(has_lost_it) { Cause::LostOutsideOverlap } else { Cause::NoOverlap }
+        // Waiting for that replica too would not have saved the write.
+        let has_lost_write = |node: &NodeId| self.loss_at(write, *node, read.answered_at(*node)).is_some();
+        if read.counted.iter().any(has_lost_write) { Cause::LostOutsideOverlap } else { Cause::NoOverlap }
     }
 
-    /// How a node has lost a write by a time, if it has.
+    /// Returns how `node` lost a write by time `until`, or `None` if it did not.
     fn loss_at(&self, write: &Operation, node: NodeId, until: SimTime) -> Option<Cause> {
         let mut fate = write.fate_at(node, until)?;
         // A later write may have replaced this one before the fault, and the two are lost together.
-        while let (displaced_at, Fate::Displaced(by)) = fate {
-            fate = self.operation(by)?.fate_at(node, until).filter(|(next, _)| *next > displaced_at)?;
+        while let (displaced_at, Fate::Displaced(winner)) = fate {
+            fate = self.operation(winner)?.fate_at(node, until).filter(|(next, _)| *next > displaced_at)?;
         }
         match fate.1 {
             Fate::Destroyed(DiskFate::Lost) => Some(Cause::LostDisk),

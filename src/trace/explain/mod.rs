@@ -1,5 +1,7 @@
-//! Says in sentences why a read was stale or a write was lost: which replicas acknowledged the write, what became of
-//! each copy, and which replicas answered the read.
+//! Explains why a read was stale or a write was lost: which replicas acknowledged the write, what happened to each
+//! copy, and which replicas responded to the read.
+//!
+//! `tracker` observes the run, `causes` classifies missed writes, and `sentences` formats the text.
 
 mod causes;
 mod sentences;
@@ -16,28 +18,28 @@ pub(crate) use sentences::with_and;
 use tracker::Operation;
 pub(crate) use tracker::WriteTracker;
 
-/// How a violation came about.
+/// The events that led to a violation, and its cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Explanation {
-    /// What happened, in the order of time.
+    /// One sentence per event, in chronological order.
     pub events: Vec<String>,
     /// The mechanism, as the end of a sentence that begins with "because".
     pub cause: String,
 }
 
-/// Something that happened, as a clause.
+/// The time of an event and a clause that describes it.
 type Event = (SimTime, String);
 
 impl Explanation {
     fn new(mut events: Vec<Event>, cause: String) -> Explanation {
-        sort::by_key(&mut events, |(at, _)| *at);
-        let sentence = |(at, clause): Event| format!("At {} {clause}.", crate::measure::humanize::timestamp(at));
+        sort::by_key(&mut events, |(time, _)| *time);
+        let sentence = |(time, clause): Event| format!("At {} {clause}.", crate::measure::humanize::timestamp(time));
         Explanation { events: events.into_iter().map(sentence).collect(), cause }
     }
 }
 
 impl WriteTracker<'_> {
-    /// Whether a violation of the property is a write that is missing somewhere.
+    /// Returns whether violations of `property` come down to a missing write, and can therefore be explained.
     pub const fn explains(property: Property) -> bool {
         use Property::*;
         matches!(
@@ -47,7 +49,7 @@ impl WriteTracker<'_> {
             || matches!(property, Convergence | NewestWriteWins | NoResurrectedDeletes)
     }
 
-    /// Explains a violation at the watched key; `None` if no missing write was found.
+    /// Explains a violation on the tracked key. Returns `None` if no missing write is found.
     pub fn explain(&self, property: Property, site: &ViolationSite) -> Option<Explanation> {
         use Property::*;
         let write = site.write.and_then(|write| self.operation(write));
@@ -68,7 +70,7 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// The last write that some node holds, and one of `replicas` lacks.
+    /// Explains divergence by the latest write that some node holds but one of `replicas` lacks.
     fn explain_divergence(&self, replicas: &[NodeId], time: SimTime) -> Option<Explanation> {
         for write in self.writes().rev() {
             let is_held = write.nodes().any(|node| write.is_on(node, time));
@@ -83,7 +85,7 @@ impl WriteTracker<'_> {
 
     fn explain_resurrection(&self, time: SimTime) -> Option<Explanation> {
         let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(time))?;
-        if self.rival_of(delete).is_some_and(|rival| rival.began < delete.began) {
+        if self.rival_of(delete).is_some_and(|replacement| replacement.began < delete.began) {
             return Some(self.explain_loss(delete));
         }
         let mut events: Vec<_> = delete.nodes().map(|node| self.absence(delete, node, time)).collect();
@@ -92,13 +94,13 @@ impl WriteTracker<'_> {
         Some(Explanation::new(events, cause.into()))
     }
 
-    /// Why a read that has just ended is stale, in one line.
+    /// Returns a one-line explanation of why a read that has just finished is stale.
     pub fn why_stale(&self, read: OpId) -> Option<String> {
         let read = self.operation(read)?;
         let (write, _) = self.missed_by(read, Property::Regular)?;
-        let acked = self.quorum(write);
-        let answered = self.quorum(read);
-        Some(format!("{acked} acknowledged it and {answered} answered; {}", self.cause_in_words(read, write)))
+        let write_quorum = self.quorum(write);
+        let read_quorum = self.quorum(read);
+        Some(format!("{write_quorum} acknowledged it and {read_quorum} answered; {}", self.cause_in_words(read, write)))
     }
 
     fn explain_read(&self, read: &Operation, property: Property) -> Option<Explanation> {
@@ -106,7 +108,7 @@ impl WriteTracker<'_> {
             return if property == Property::Linearizable { None } else { self.explain_missing_initial_value(read) };
         };
         let mut events = vec![self.write_event(write)];
-        events.extend(self.hider(read, write).map(|rival| self.write_event(rival)));
+        events.extend(self.hider(read, write).map(|hiding_write| self.write_event(hiding_write)));
         events.extend(
             earlier.map(|earlier| (earlier.ended_at(), format!("{}, and returns the write", self.clause(earlier)))),
         );
@@ -116,7 +118,7 @@ impl WriteTracker<'_> {
         Some(Explanation::new(events, self.cause_in_words(read, write)))
     }
 
-    /// A read returns a write that another had replaced, since a second version was made of it.
+    /// Explains a read that returns an already replaced write, because a second version of that write was created.
     fn explain_return(&self, read: &Operation) -> Option<Explanation> {
         let mut repeated = self.writes().filter(|write| write.made.len() > 1 && read.returns(write));
         let (write, successor) = repeated.find_map(|write| {
@@ -129,8 +131,8 @@ impl WriteTracker<'_> {
         })?;
 
         let mut events = vec![self.write_event(write)];
-        for (at, node) in &write.made[1..] {
-            events.push((*at, format!("{} coordinates the write again", self.name(*node))));
+        for (time, node) in &write.made[1..] {
+            events.push((*time, format!("{} coordinates the write again", self.name(*node))));
         }
         events.push((
             successor.began,
@@ -143,7 +145,8 @@ impl WriteTracker<'_> {
 
     fn explain_missing_initial_value(&self, read: &Operation) -> Option<Explanation> {
         let losses = read.counted.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
-        let mut events: Vec<_> = losses.map(|(at, node)| (at, format!("{} loses its disk", self.name(node)))).collect();
+        let mut events: Vec<_> =
+            losses.map(|(time, node)| (time, format!("{} loses its disk", self.name(node)))).collect();
         events.push((read.ended_at(), format!("{}, and misses the initial value", self.clause(read))));
         let cause = "each replica that answered has lost the key's initial value, or has never held it";
         read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))
@@ -151,7 +154,7 @@ impl WriteTracker<'_> {
 
     fn explain_loss(&self, write: &Operation) -> Explanation {
         let mut events = vec![self.write_event(write)];
-        // A write lives on in those that have rightly replaced it, so it is lost with the last of them.
+        // A write survives in the writes that legitimately replaced it, so it is lost together with the last of them.
         let mut last = write;
         while let Some(next) = self.rival_of(last).filter(|next| next.began > last.began && self.replaces(next, last)) {
             last = next;
@@ -159,33 +162,34 @@ impl WriteTracker<'_> {
         if last.id != write.id {
             events.push((last.began, format!("{}; it has the right to replace the first", self.write_event(last).1)));
         }
-        let Some(rival) = self.rival_of(last) else {
+        let Some(replacement) = self.rival_of(last) else {
             events.extend(last.nodes().map(|node| self.absence(last, node, SimTime::MAX)));
             return Explanation::new(events, self.loss_in_words(last));
         };
-        events.push(self.write_event(rival));
-        events.extend(self.displacement(last, rival));
-        Explanation::new(events, self.why_hidden(last, rival))
+        events.push(self.write_event(replacement));
+        events.extend(self.displacement(last, replacement));
+        Explanation::new(events, self.why_hidden(last, replacement))
     }
 
-    /// A node has stored a write without an earlier one that its session had made or read.
+    /// Explains why a node stored a write without an earlier one that the same session had written or read.
     fn explain_order(
         &self,
         later: &Operation,
         property: Property,
-        (node, at): (NodeId, SimTime),
+        (node, time): (NodeId, SimTime),
     ) -> Option<Explanation> {
-        let is_own = |operation: &&Operation| {
+        let is_earlier_in_session = |operation: &&Operation| {
             operation.id.session() == later.id.session() && operation.ended_at() <= later.began
         };
-        let read = if property == Property::WritesFollowReads { self.reads().rfind(is_own) } else { None };
+        let read =
+            if property == Property::WritesFollowReads { self.reads().rfind(is_earlier_in_session) } else { None };
         let earlier = match read {
-            Some(read) => self.writes().rfind(|write| read.returns(write) && !write.is_on(node, at))?,
-            None => self.writes().filter(is_own).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
+            Some(read) => self.writes().rfind(|write| read.returns(write) && !write.is_on(node, time))?,
+            None => self.writes().filter(is_earlier_in_session).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
-        let mut events = vec![self.write_event(earlier), self.absence(earlier, node, at)];
+        let mut events = vec![self.write_event(earlier), self.absence(earlier, node, time)];
         events.extend(read.map(|read| (read.ended_at(), format!("{}, and returns the write", self.clause(read)))));
-        events.push((at, format!("{} stores {}", self.name(node), self.subject(later))));
+        events.push((time, format!("{} stores {}", self.name(node), self.subject(later))));
         Some(Explanation::new(
             events,
             format!("{} stores the later write without the earlier one, which it does not replace", self.name(node)),

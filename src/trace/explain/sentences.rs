@@ -1,4 +1,4 @@
-//! The words of an explanation.
+//! Formats the clauses and sentences that make up an explanation.
 
 use super::tracker::{Fate, Operation, WriteTracker};
 use super::{Cause, Event};
@@ -13,10 +13,10 @@ use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::parent_op;
 
-/// `a`, `a and b`, `a, b and c`.
-pub(crate) fn with_and(mut words: Vec<String>) -> String {
-    let last = words.pop().unwrap_or_else(|| "no replica".into());
-    if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }
+/// Joins items as `a`, `a and b` or `a, b and c`. An empty list yields `no replica`.
+pub(crate) fn with_and(mut items: Vec<String>) -> String {
+    let last = items.pop().unwrap_or_else(|| "no replica".into());
+    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }
 
 impl WriteTracker<'_> {
@@ -24,9 +24,9 @@ impl WriteTracker<'_> {
         self.names.node(node)
     }
 
-    /// What each operation on the watched key has done, with the values, in the order in which they began.
+    /// Describes each operation on the tracked key, including its values, in start order.
     pub fn told(&self) -> Vec<String> {
-        let told = self.all().filter(|operation| operation.id == parent_op(operation.id)).map(|first| {
+        let descriptions = self.all().filter(|operation| operation.id == parent_op(operation.id)).map(|first| {
             let values: Vec<_> = first.read.iter().map(|version| self.names.value(version.value())).collect();
             let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
             let Some(put) = self.all().find(|other| other.id != first.id && parent_op(other.id) == first.id) else {
@@ -38,16 +38,16 @@ impl WriteTracker<'_> {
             let key = self.names.key(first.key);
             let quorum = self.quorum(first);
             let value = self.value(put);
-            let end = self.end(put);
+            let outcome = self.end(put);
             format!(
-                "{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{end}{}",
+                "{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{outcome}{}",
                 self.suspicions(put)
             )
         });
-        told.collect()
+        descriptions.collect()
     }
 
-    /// Why stand-ins have counted, if the coordinator has suspected owners.
+    /// Returns a clause naming the suspected owners if stand-ins counted in their place, or an empty string.
     fn suspicions(&self, operation: &Operation) -> String {
         let suspects: Vec<_> = operation.suspected.iter().map(|node| self.name(*node)).collect();
         match operation.coordinator {
@@ -58,14 +58,14 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// The values of groups of clients are only numbers, which say nothing.
+    /// Returns ` = value` for a scripted put. The values of client groups are meaningless numbers, so they are omitted.
     fn value(&self, operation: &Operation) -> String {
         let version =
             operation.version.as_ref().filter(|version| operation.id.is_scripted() && !version.is_tombstone());
         version.map_or(String::new(), |version| format!(" = {}", self.names.value(version.value())))
     }
 
-    /// `ann's put of K = v1`
+    /// Returns a noun phrase for an operation, such as `ann's put of K = v1`.
     pub(super) fn subject(&self, operation: &Operation) -> String {
         let client = self.names.session(operation.id.session());
         let key = self.names.key(operation.key);
@@ -77,7 +77,7 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// The subject, with its time if `other` would otherwise read the same.
+    /// Returns the subject, with the send time appended if it would otherwise equal that of `other`.
     fn distinct_subject(&self, operation: &Operation, other: &Operation) -> String {
         let subject = self.subject(operation);
         if subject == self.subject(other) {
@@ -87,12 +87,13 @@ impl WriteTracker<'_> {
         }
     }
 
+    /// Lists the replicas that counted towards an operation's quorum, with stand-ins last.
     pub(super) fn quorum(&self, operation: &Operation) -> String {
-        let name = |(place, node): (usize, &NodeId)| {
+        let name = |(position, node): (usize, &NodeId)| {
             let name = self.name(*node);
-            if operation.is_stand_in(place) && operation.owners.contains(node) {
+            if operation.is_stand_in(position) && operation.owners.contains(node) {
                 format!("a stand-in on {name}")
-            } else if operation.is_stand_in(place) {
+            } else if operation.is_stand_in(position) {
                 format!("the stand-in {name}")
             } else if operation.pending.contains(node) {
                 format!("the pending replica {name}")
@@ -101,7 +102,7 @@ impl WriteTracker<'_> {
             }
         };
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
-            operation.counted.iter().enumerate().partition(|(place, _)| operation.is_stand_in(*place));
+            operation.counted.iter().enumerate().partition(|(position, _)| operation.is_stand_in(*position));
         with_and(owners.into_iter().chain(stand_ins).map(name).collect())
     }
 
@@ -109,37 +110,39 @@ impl WriteTracker<'_> {
         self.subject(operation) + &self.end(operation)
     }
 
-    /// How an operation ended, and through which replicas.
+    /// Describes how an operation ended, and through which coordinator and replicas.
     fn end(&self, operation: &Operation) -> String {
         let through = operation.coordinator.map_or(String::new(), |node| format!(" through {}", self.name(node)));
-        let end = match (operation.outcome(), operation.kind) {
+        let result = match (operation.outcome(), operation.kind) {
             (Some(Outcome::Ok), OpKind::Get) => format!("is answered by {}", self.quorum(operation)),
             (Some(Outcome::Ok), _) => format!("is acknowledged by {}", self.quorum(operation)),
             (Some(Outcome::Timeout), _) => "times out".into(),
             (Some(outcome), _) => format!("fails as `{}`", outcome.word()),
             (None, _) => "is under way".into(),
         };
-        format!("{through} {end}")
+        format!("{through} {result}")
     }
 
     pub(super) fn write_event(&self, write: &Operation) -> Event {
         (write.began, format!("{} is sent, and{}", self.subject(write), self.end(write)))
     }
 
-    /// Why a node lacks a write at some time.
+    /// Describes why `node` lacks a write at time `until`.
     pub(super) fn absence(&self, write: &Operation, node: NodeId, until: SimTime) -> Event {
         let name = self.name(node);
-        let Some((at, fate)) = write.fate_at(node, until) else {
-            let why = match write.coordinator {
-                Some(by) if write.suspected.contains(&node) => format!("{} suspects it of being down", self.name(by)),
+        let Some((time, fate)) = write.fate_at(node, until) else {
+            let reason = match write.coordinator {
+                Some(coordinator) if write.suspected.contains(&node) => {
+                    format!("{} suspects it of being down", self.name(coordinator))
+                }
                 _ if !write.owners.contains(&node) => "it does not own the key at that time".into(),
                 _ => "no message to it gets under way".into(),
             };
-            return (write.began, format!("{name} does not get the write, since {why}"));
+            return (write.began, format!("{name} does not get the write, since {reason}"));
         };
         let later =
-            write.fates.iter().find(|(at, replica, fate)| *replica == node && *at > until && *fate == Fate::Stored);
-        let later = later.map_or(String::new(), |(at, ..)| format!("; it has it only at {}", timestamp(*at)));
+            write.fates.iter().find(|(time, replica, fate)| *replica == node && *time > until && *fate == Fate::Stored);
+        let later = later.map_or(String::new(), |(time, ..)| format!("; it has it only at {}", timestamp(*time)));
         let clause = match fate {
             Fate::Sent => format!("the write to {name} is still on its way"),
             Fate::Dropped(DropReason::Cut) => format!("a network cut keeps the write from {name}"),
@@ -150,7 +153,9 @@ impl WriteTracker<'_> {
             Fate::Shed => format!("{name} is overloaded or too late, and drops the write"),
             Fate::Stored => format!("{name} stores the write"),
             Fate::Hinted(owner) => format!("{name} keeps the write as a hint for {}", self.name(owner)),
-            Fate::Displaced(by) => format!("{name} keeps {} in the place of the write", self.replacement(by, write)),
+            Fate::Displaced(winner) => {
+                format!("{name} keeps {} in the place of the write", self.replacement(winner, write))
+            }
             Fate::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, and the write with it"),
             Fate::Destroyed(DiskFate::TailLost) => format!("{name} loses power before it has flushed the write"),
             Fate::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in its memory"),
@@ -161,19 +166,19 @@ impl WriteTracker<'_> {
             Fate::CleanedUp => format!("a cleanup of {name} deletes the write"),
         };
         let is_pending = matches!(fate, Fate::Sent | Fate::Arrives) && until != SimTime::MAX;
-        (if is_pending { until } else { at }, clause + &later)
+        (if is_pending { until } else { time }, clause + &later)
     }
 
-    fn replacement(&self, rival: OpId, write: &Operation) -> String {
-        self.operation(rival).map_or("an older version".into(), |rival| self.distinct_subject(rival, write))
+    fn replacement(&self, winner: OpId, write: &Operation) -> String {
+        self.operation(winner).map_or("an older version".into(), |winner| self.distinct_subject(winner, write))
     }
 
-    /// When the last replica gives a write up for its rival.
-    pub(super) fn displacement(&self, write: &Operation, rival: &Operation) -> Option<Event> {
-        let (at, ..) = write.fates.iter().rfind(|(.., fate)| matches!(fate, Fate::Displaced(_)))?;
-        let kept = self.distinct_subject(rival, write);
-        let dropped = self.distinct_subject(write, rival);
-        Some((*at, format!("the last replica keeps {kept}, and drops {dropped}")))
+    /// Describes the event in which the last replica drops `write` in favour of `winner`.
+    pub(super) fn displacement(&self, write: &Operation, winner: &Operation) -> Option<Event> {
+        let (time, ..) = write.fates.iter().rfind(|(.., fate)| matches!(fate, Fate::Displaced(_)))?;
+        let kept = self.distinct_subject(winner, write);
+        let dropped = self.distinct_subject(write, winner);
+        Some((*time, format!("the last replica keeps {kept}, and drops {dropped}")))
     }
 
     pub(super) fn cause_in_words(&self, read: &Operation, write: &Operation) -> String {
@@ -182,7 +187,7 @@ impl WriteTracker<'_> {
         let w = write.counted.len();
         let n = write.owners.len();
         match self.hider(read, write) {
-            Some(rival) => self.why_hidden(write, rival),
+            Some(hiding_write) => self.why_hidden(write, hiding_write),
             None if cause == Cause::OwnersChanged && read.owners.iter().all(|node| write.owners.contains(node)) => {
                 "the owners of the key are changing, and only one of the two coordinators knows of the latest step"
                     .into()
@@ -196,33 +201,33 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// Why replicas prefer a write that had no right to replace another.
-    pub(super) fn why_hidden(&self, write: &Operation, rival: &Operation) -> String {
-        let winner = self.distinct_subject(rival, write);
-        let loser = self.distinct_subject(write, rival);
-        let stamps = [write, rival].map(|operation| operation.version.as_ref().map(Version::stamp));
-        let skews = [write.skew.filter(|skew| !skew.has_ended), rival.skew];
+    /// Describes why replicas prefer `hiding_write` although it was not entitled to replace `write`.
+    pub(super) fn why_hidden(&self, write: &Operation, hiding_write: &Operation) -> String {
+        let winner = self.distinct_subject(hiding_write, write);
+        let loser = self.distinct_subject(write, hiding_write);
+        let stamps = [write, hiding_write].map(|operation| operation.version.as_ref().map(Version::stamp));
+        let skews = [write.skew.filter(|skew| !skew.has_ended), hiding_write.skew];
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
-            let words = self.names.action(&self.names.config.steps[skew.step as usize].action);
+            let description = self.names.action(&self.names.config.steps[skew.step as usize].action);
             if skew.has_ended {
-                format!("{words} until shortly before, and its timestamps never go back")
+                format!("{description} until shortly before, and its timestamps never go back")
             } else {
-                words
+                description
             }
         });
         let is_truncated =
-            [write, rival].iter().any(|operation| operation.version.as_ref().is_some_and(Version::is_truncated));
+            [write, hiding_write].iter().any(|operation| operation.version.as_ref().is_some_and(Version::is_truncated));
         match self.names.config.node.versioning.scheme {
             Scheme::LastWriteWins if stamps[0] == stamps[1] => {
                 format!("both writes have the same timestamp, and {winner} wins the tie")
             }
-            Scheme::LastWriteWins if rival.ended_at() <= write.began => {
-                let why = skew.map_or(String::new(), |skew| format!(" ({skew})"));
-                format!("{winner} came first but has the higher timestamp{why}, so it wins over {loser}")
+            Scheme::LastWriteWins if hiding_write.ended_at() <= write.began => {
+                let skew_suffix = skew.map_or(String::new(), |skew| format!(" ({skew})"));
+                format!("{winner} came first but has the higher timestamp{skew_suffix}, so it wins over {loser}")
             }
             Scheme::LastWriteWins => format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
             _ if is_truncated => format!("a truncated vector clock makes {winner} seem to have seen {loser}"),
-            Scheme::VectorClock { .. } if rival.ended_at() <= write.began => {
+            Scheme::VectorClock { .. } if hiding_write.ended_at() <= write.began => {
                 format!(
                     "{loser} gets a vector clock that is not above that of {winner}, which came first, so replicas ignore it"
                 )
@@ -234,9 +239,9 @@ impl WriteTracker<'_> {
         }
     }
 
-    /// What has become of the copies of a write that nothing has replaced.
+    /// Describes what happened to the copies of a write that no other write replaced.
     pub(super) fn loss_in_words(&self, write: &Operation) -> String {
-        let ends = write.nodes().filter_map(|node| match write.fate_at(node, SimTime::MAX)?.1 {
+        let reasons = write.nodes().filter_map(|node| match write.fate_at(node, SimTime::MAX)?.1 {
             Fate::Destroyed(DiskFate::Lost) => Some("lost with a disk"),
             Fate::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             Fate::Discarded | Fate::CleanedUp => Some("discarded"),
@@ -245,9 +250,9 @@ impl WriteTracker<'_> {
             Fate::Hinted(_) => Some("a hint that never reaches an owner"),
             _ => None,
         });
-        match Vec::from_iter(std::collections::BTreeSet::from_iter(ends)) {
-            ends if ends.is_empty() => "the write was acknowledged although no replica had stored it".into(),
-            ends => format!("each copy of the write was {}", ends.join(", or ")),
+        match Vec::from_iter(std::collections::BTreeSet::from_iter(reasons)) {
+            reasons if reasons.is_empty() => "the write was acknowledged although no replica had stored it".into(),
+            reasons => format!("each copy of the write was {}", reasons.join(", or ")),
         }
     }
 }

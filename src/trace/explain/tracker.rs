@@ -1,4 +1,4 @@
-//! The observer that follows each write to its replicas, and notes which replicas answer each read.
+//! An observer that follows each write to its replicas and records which replicas respond to each read.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -20,10 +20,10 @@ use crate::version::Version;
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// The latest writes of each key that are remembered if all keys are watched.
+/// The number of recent writes to remember per key when all keys are tracked.
 const REMEMBERED: usize = 8;
 
-/// What happens to a write at one node.
+/// An event in the life of a write at one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Fate {
     Sent,
@@ -35,13 +35,13 @@ pub(super) enum Fate {
     Stored,
     /// The node stores a hint for this owner.
     Hinted(NodeId),
-    /// The node keeps the version of this other write in its place.
+    /// The node keeps the version of this other write instead.
     Displaced(OpId),
-    /// What the crash did to the disk.
+    /// The copy was destroyed by a crash or wipe, which had this effect on the disk.
     Destroyed(DiskFate),
-    /// A tombstone has expired, or the store of hints is full.
+    /// A tombstone has expired, or the hint store is full.
     Discarded,
-    /// Its hint has expired.
+    /// The hint that held the write has expired.
     HintDropped,
     /// The node has passed its copy or its hint on to the owners.
     HandedOver,
@@ -55,40 +55,43 @@ impl Fate {
     }
 }
 
-/// A get, a put or a delete.
+/// A tracked get, put or delete.
 #[derive(Debug)]
 pub(super) struct Operation {
     pub id: OpId,
     pub kind: OpKind,
     pub key: KeyId,
-    /// Whether it is the get or the put of an update.
+    /// Whether this is the get or the put of an update.
     pub is_part: bool,
     pub began: SimTime,
     pub ended: Option<(SimTime, Outcome)>,
     pub coordinator: Option<NodeId>,
     pub owners: Vec<NodeId>,
-    /// Those that owned the key before the latest change of the members, which a coordinator may not have heard of.
+    /// The nodes that lost the key in the latest membership change, which a coordinator may not know about yet.
     pub former_owners: Vec<NodeId>,
     /// The nodes that are about to own the key.
     pub pending: Vec<NodeId>,
     /// The owners that the coordinator suspected.
     pub suspected: Vec<NodeId>,
-    /// The replicas whose answers counted towards R or W.
+    /// The replicas whose responses counted towards R or W.
     pub counted: Vec<NodeId>,
-    /// The owners among them for which a fallback vnode on the same node has answered a read.
+    /// The owners among those replicas whose read response came from a fallback vnode on the same node.
     pub fallbacks: Vec<NodeId>,
     pub read: Vec<Version>,
     pub version: Option<Version>,
-    /// The writes in its context.
+    /// The writes in the operation's context.
     pub parents: Vec<OpId>,
-    /// The latest skew of the clock that has stamped it.
+    /// The latest skew fault on the clock that timestamped the write.
     pub skew: Option<Skew>,
-    /// When a version was made of it, and where. That happens twice if a forwarded write seems lost, or is retried.
+    /// When and where each version of the write was created. There are two if a forwarded write seems lost, or is
+    /// retried.
     pub made: Vec<(SimTime, NodeId)>,
-    /// In the order of time. A read has one for each answer: `Stored` if the node has a value, and else `Arrives`.
+    /// Replica events in chronological order. A read has one per response: `Stored` if the node has a value, otherwise
+    /// `Received`.
     pub fates: Vec<(SimTime, NodeId, Fate)>,
 }
 
+/// A clock skew fault that has started.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Skew {
     pub step: u32,
@@ -98,35 +101,35 @@ pub(super) struct Skew {
 /// A write that a node holds, with the owner if it holds a hint.
 type Held = (OpId, Option<NodeId>);
 
-/// Watches one key, or all.
+/// An observer that tracks the reads and writes of one key, or of all keys.
 #[derive(Debug)]
 pub(crate) struct WriteTracker<'a> {
     pub(super) names: TraceFormatter<'a>,
     only: Option<KeyId>,
     operations: Map<OpId, Operation>,
-    /// The operations of each key, in the order in which they began. If all keys are watched, reads are left out.
+    /// The operations of each key, in start order. Reads are omitted if all keys are tracked.
     by_key: BTreeMap<KeyId, VecDeque<OpId>>,
     held: Map<(KeyId, NodeId), Vec<Held>>,
-    /// The read that has ended last, which is forgotten next if all keys are watched.
+    /// The most recently finished read. If all keys are tracked, it is evicted when the next read finishes.
     last_read: Option<OpId>,
     placement: Option<Rc<Placement>>,
     former_placement: Option<Rc<Placement>>,
-    /// The latest one with pending replicas.
+    /// The latest placement with pending replicas.
     changing_placement: Option<Rc<Placement>>,
     lost_disks: Vec<(SimTime, NodeId)>,
     skews: Vec<Skew>,
-    /// The number of stale reads of each cause; `None` if it is not known.
+    /// The number of stale reads by cause, where `None` is an unknown cause.
     pub stale_reads: BTreeMap<Option<Cause>, u64>,
-    /// The reads that missed a write of their own session, likewise.
+    /// The number of reads that missed a write of their own session, by cause.
     pub own_writes_missed: BTreeMap<Option<Cause>, u64>,
 }
 
 impl<'a> WriteTracker<'a> {
-    /// Remembers everything about the key `only`, or else the latest writes of each key.
-    pub fn new(config: &'a RunConfig, only: Option<KeyId>) -> WriteTracker<'a> {
+    /// Creates a tracker that remembers everything about `key`, or only the latest writes of every key if it is `None`.
+    pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> WriteTracker<'a> {
         WriteTracker {
             names: TraceFormatter { config },
-            only,
+            only: key,
             operations: Map::default(),
             by_key: BTreeMap::new(),
             held: Map::default(),
@@ -149,7 +152,7 @@ impl<'a> WriteTracker<'a> {
         key.and_then(|key| self.by_key.get(&key)).into_iter().flatten().filter_map(|id| self.operation(*id))
     }
 
-    /// The operations of the watched key.
+    /// Returns the operations on the tracked key.
     pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Operation> {
         self.of_key(self.only)
     }
@@ -163,18 +166,19 @@ impl<'a> WriteTracker<'a> {
     }
 
     pub(super) fn disk_lost_at(&self, node: NodeId, before: SimTime) -> Option<SimTime> {
-        self.lost_disks.iter().rfind(|(at, loser)| *loser == node && *at <= before).map(|(at, _)| *at)
+        self.lost_disks.iter().rfind(|(time, affected)| *affected == node && *time <= before).map(|(time, _)| *time)
     }
 
-    fn on_started(&mut self, began: SimTime, (id, kind, is_part): (OpId, OpKind, bool), key: KeyId) {
-        if kind == OpKind::Update || self.only.is_some_and(|only| only != key) {
+    fn on_started(&mut self, started_at: SimTime, (id, kind, is_part): (OpId, OpKind, bool), key: KeyId) {
+        if kind == OpKind::Update || self.only.is_some_and(|tracked_key| tracked_key != key) {
             return;
         }
-        let (owners, former_owners, suspected, counted, read, parents, fates) = Default::default();
-        let (ended, coordinator, version, skew, made, fallbacks, pending) = Default::default();
+        let (owners, former_owners, suspected, quorum_replicas, read, parents, replica_events) = Default::default();
+        let (ended, coordinator, version, skew, creations, fallbacks, pending) = Default::default();
         #[rustfmt::skip]
         let operation = Operation {
-            id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, made, fates,
+            id, kind, key, is_part, began: started_at, ended, coordinator, owners, former_owners, suspected,
+            counted: quorum_replicas, read, version, parents, skew, made: creations, fates: replica_events,
             fallbacks, pending,
         };
         self.operations.insert(id, operation);
@@ -205,15 +209,15 @@ impl<'a> WriteTracker<'a> {
         if finished.verdict.is_some_and(|verdict| verdict.is_stale()) {
             let Some(read) = self.operation(finished.op) else { return };
             let cause = |property| self.missed_by(read, property).map(|(write, _)| self.cause(read, write));
-            let of_any = cause(Property::Regular);
-            let of_own = cause(Property::ReadYourWrites);
-            *self.stale_reads.entry(of_any).or_default() += 1;
-            *self.own_writes_missed.entry(of_own).or_default() += u64::from(of_own.is_some());
+            let stale_cause = cause(Property::Regular);
+            let own_write_cause = cause(Property::ReadYourWrites);
+            *self.stale_reads.entry(stale_cause).or_default() += 1;
+            *self.own_writes_missed.entry(own_write_cause).or_default() += u64::from(own_write_cause.is_some());
         }
     }
 
-    /// An answer does not say which vnode of a node has given it. It was a fallback if the owner has a write of which the
-    /// read has learnt nothing.
+    /// Infers which responses to a read came from fallback vnodes. A response does not identify its vnode, so it counts
+    /// as a fallback if the owner holds a write that the read did not see.
     fn find_fallbacks(&mut self, id: OpId) {
         if !self.names.config.ring.has_vnodes() {
             return;
@@ -228,7 +232,7 @@ impl<'a> WriteTracker<'a> {
         self.operations.get_mut(&id).expect("it was found").fallbacks = fallbacks;
     }
 
-    /// Whether a node had a value that a read has not returned, although the node answered it.
+    /// Returns whether `node` responded to a read while holding a value that the read did not return.
     fn holds_more_than(&self, node: NodeId, read: &Operation) -> bool {
         let finds_nothing = read.read.is_empty() && !self.of_key(Some(read.key)).any(Operation::is_delete);
         if finds_nothing && read.is_on(node, read.ended_at()) {
@@ -251,35 +255,39 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
-    fn on_write_request(&mut self, now: SimTime, header: Header, fate: Fate) {
+    fn on_write_request(&mut self, now: SimTime, header: Header, event: Fate) {
         if header.leg == Leg::WriteRequest
             && let Some(to) = header.to.as_node()
         {
-            self.note(header.op, (now, to, fate));
+            self.note(header.op, (now, to, event));
         }
     }
 
-    /// Compares what a node holds of a key with what it held. `gone` is the fate of writes that nothing has replaced.
-    fn poll(&mut self, (now, node): (SimTime, NodeId), key: KeyId, gone: Fate, nodes: Inspector<'_>) {
+    /// Records the changes in what a node holds for `key`. `removal` is the event for writes that vanished without
+    /// being replaced.
+    fn poll(&mut self, (now, node): (SimTime, NodeId), key: KeyId, removal: Fate, nodes: Inspector<'_>) {
         if !self.by_key.contains_key(&key) {
             return;
         }
         let Some(state) = nodes.get(node) else { return };
         let stored = state.versions(key).iter().map(|version| (operation_of(version.write()), None));
-        let hints = state.hints().iter_key(key).map(|(at, hint)| (operation_of(hint.version.write()), Some(at.owner)));
+        let hints = state
+            .hints()
+            .iter_key(key)
+            .map(|(hint_key, hint)| (operation_of(hint.version.write()), Some(hint_key.owner)));
         let held: Vec<_> = stored.chain(hints).collect();
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
-        let mut new = held.iter().filter(|version| !before.contains(version));
-        let winner = if matches!(gone, Fate::Destroyed(_)) { None } else { new.clone().next() };
+        let mut added = held.iter().filter(|version| !before.contains(version));
+        let winner = if matches!(removal, Fate::Destroyed(_)) { None } else { added.clone().next() };
         for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
-            self.note(*write, (now, node, winner.map_or(gone, |(winner, _)| Fate::Displaced(*winner))));
+            self.note(*write, (now, node, winner.map_or(removal, |(winner, _)| Fate::Displaced(*winner))));
         }
-        for (write, owner) in new.by_ref() {
+        for (write, owner) in added.by_ref() {
             self.note(*write, (now, node, owner.map_or(Fate::Stored, Fate::Hinted)));
         }
     }
 
-    /// Notes who coordinates an operation, and who owns its key now.
+    /// Records an operation's coordinator and the current owners of its key.
     fn on_coordinator(&mut self, op: OpId, node: NodeId, nodes: Inspector<'_>) -> Option<&mut Operation> {
         let operation = self.operations.get_mut(&op)?;
         let ring = &self.placement.as_ref()?.ring;
@@ -306,14 +314,14 @@ impl<'a> WriteTracker<'a> {
         Some(operation)
     }
 
-    fn on_node_event(&mut self, at @ (now, node): (SimTime, NodeId), event: &NodeEvent, nodes: Inspector<'_>) {
+    fn on_node_event(&mut self, site @ (now, node): (SimTime, NodeId), event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
             NodeEvent::Coordinated { op, version, context, .. } => {
-                let is_of_it = |skew: &Skew| match &self.names.config.steps[skew.step as usize].action {
+                let applies = |skew: &Skew| match &self.names.config.steps[skew.step as usize].action {
                     Action::Fault(Fault::Skew { nodes, clients, .. }) => nodes.contains(&node) || !clients.is_empty(),
                     _ => false,
                 };
-                let skew = self.skews.iter().copied().filter(is_of_it).max_by_key(|skew| !skew.has_ended);
+                let skew = self.skews.iter().copied().filter(applies).max_by_key(|skew| !skew.has_ended);
                 let Some(write) = self.on_coordinator(*op, node, nodes) else { return };
                 write.parents = context.iter().map(|parent| operation_of(parent.write())).collect();
                 write.version = Some(version.clone());
@@ -326,21 +334,21 @@ impl<'a> WriteTracker<'a> {
                     operation.counted = from.to_vec();
                 }
             }
-            NodeEvent::Replied { op, .. } => self.on_reply(at, *op, nodes),
+            NodeEvent::Replied { op, .. } => self.on_reply(site, *op, nodes),
             NodeEvent::Shed { op, .. } => self.note(*op, (now, node, Fate::Shed)),
-            NodeEvent::HintDropped { key, .. } => self.poll(at, *key, Fate::HintDropped, nodes),
+            NodeEvent::HintDropped { key, .. } => self.poll(site, *key, Fate::HintDropped, nodes),
             NodeEvent::Applied { key, .. } | NodeEvent::HintStored { key, .. } | NodeEvent::Reaped { key } => {
-                self.poll(at, *key, Fate::Discarded, nodes)
+                self.poll(site, *key, Fate::Discarded, nodes)
             }
             NodeEvent::HintDelivered { key, .. } | NodeEvent::Removed { key } => {
-                self.poll(at, *key, Fate::HandedOver, nodes);
+                self.poll(site, *key, Fate::HandedOver, nodes);
             }
-            NodeEvent::CleanedUp { key } => self.poll(at, *key, Fate::CleanedUp, nodes),
+            NodeEvent::CleanedUp { key } => self.poll(site, *key, Fate::CleanedUp, nodes),
             _ => {}
         }
     }
 
-    /// A replica also acknowledges a write that loses to the version which it holds.
+    /// Records a replica's response. A replica also acknowledges a write that loses to the version it already holds.
     fn on_reply(&mut self, (now, node): (SimTime, NodeId), op: OpId, nodes: Inspector<'_>) {
         let Some((kind, key)) = self.operation(op).map(|operation| (operation.kind, operation.key)) else { return };
         if kind == OpKind::Get {
@@ -355,12 +363,12 @@ impl<'a> WriteTracker<'a> {
         }
     }
 
-    fn on_data_lost(&mut self, at: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
+    fn on_data_lost(&mut self, site: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
         if disk == DiskFate::Lost {
-            self.lost_disks.push(at);
+            self.lost_disks.push(site);
         }
         for key in self.by_key.keys().copied().collect::<Vec<_>>() {
-            self.poll(at, key, Fate::Destroyed(disk), nodes);
+            self.poll(site, key, Fate::Destroyed(disk), nodes);
         }
     }
 }
@@ -386,16 +394,16 @@ impl Observer for WriteTracker<'_> {
         match *observation {
             Observation::Started { op, kind, key, part, .. } => self.on_started(now, (op, kind, part), key),
             Observation::Finished(finished) => self.on_finished(now, finished),
-            Observation::Node { node, note, nodes } => self.on_node_event((now, node), note, nodes),
+            Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
             Observation::Sent { header, fate, .. } => {
                 self.on_write_request(
                     now,
                     header,
-                    if let MessageFate::Lost(why) = fate { Fate::Dropped(why) } else { Fate::Sent },
+                    if let MessageFate::Lost(reason) = fate { Fate::Dropped(reason) } else { Fate::Sent },
                 );
             }
-            Observation::Arrived { header, end, .. } => {
-                let fate = match end {
+            Observation::Arrived { header, end: reception, .. } => {
+                let fate = match reception {
                     Reception::Taken => Fate::Arrives,
                     Reception::Stopped => Fate::Dropped(DropReason::Cut),
                     Reception::ReceiverDown => Fate::FindsItDown,
@@ -437,61 +445,64 @@ impl Operation {
     }
 
     pub fn ended_at(&self) -> SimTime {
-        self.ended.map_or(SimTime::MAX, |(at, _)| at)
+        self.ended.map_or(SimTime::MAX, |(time, _)| time)
     }
 
-    pub fn is_acknowledged_by(&self, at: SimTime) -> bool {
-        self.outcome() == Some(Outcome::Ok) && self.ended_at() <= at
+    pub fn is_acknowledged_by(&self, time: SimTime) -> bool {
+        self.outcome() == Some(Outcome::Ok) && self.ended_at() <= time
     }
 
-    /// Whether the answer at this place among `counted` is that of a stand-in, which may be on the node of an owner.
-    pub fn is_stand_in(&self, place: usize) -> bool {
-        let times = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[place]).count();
-        times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners) + times(&self.pending)
-            || self.fallbacks.contains(&self.counted[place])
+    /// Returns whether the response at `position` in `quorum_replicas` came from a stand-in, which may run on an
+    /// owner's node.
+    pub fn is_stand_in(&self, position: usize) -> bool {
+        let occurrences = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[position]).count();
+        occurrences(&self.counted[..=position])
+            > occurrences(&self.owners) + occurrences(&self.former_owners) + occurrences(&self.pending)
+            || self.fallbacks.contains(&self.counted[position])
     }
 
     pub fn has_stand_in(&self) -> bool {
-        (0..self.counted.len()).any(|place| self.is_stand_in(place))
+        (0..self.counted.len()).any(|position| self.is_stand_in(position))
     }
 
     pub fn is_delete(&self) -> bool {
         self.version.as_ref().is_some_and(Version::is_tombstone)
     }
 
-    /// Whether this read has returned a version of the write.
+    /// Returns whether this read returned a version of `write`.
     pub fn returns(&self, write: &Operation) -> bool {
         self.read.iter().any(|version| operation_of(version.write()) == write.id)
     }
 
-    /// When a replica answered this read.
+    /// Returns the time at which `node` responded to this read.
     pub fn answered_at(&self, node: NodeId) -> SimTime {
-        let answer = self.fates.iter().rfind(|(at, replica, _)| *replica == node && *at <= self.ended_at());
-        answer.map_or(self.ended_at(), |(at, ..)| *at)
+        let response = self.fates.iter().rfind(|(time, replica, _)| *replica == node && *time <= self.ended_at());
+        response.map_or(self.ended_at(), |(time, ..)| *time)
     }
 
-    /// The owners of the key, and any other node that has had to do with this write.
+    /// Returns the owners of the key, followed by any other node involved in this write.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
-        let mut all = Vec::new();
+        let mut nodes = Vec::new();
         for node in self.owners.iter().copied().chain(self.fates.iter().map(|(_, node, _)| *node)) {
-            if !all.contains(&node) {
-                all.push(node);
+            if !nodes.contains(&node) {
+                nodes.push(node);
             }
         }
-        all.into_iter()
+        nodes.into_iter()
     }
 
-    /// What has happened last to this write at a node. Once it is stored, further messages say nothing new.
+    /// Returns the latest event of this write at `node`, up to `until`. Storage events take precedence, because later
+    /// messages add no information.
     pub fn fate_at(&self, node: NodeId, until: SimTime) -> Option<(SimTime, Fate)> {
-        let fates = self
+        let events = self
             .fates
             .iter()
-            .filter(|(at, replica, _)| *replica == node && *at <= until)
-            .map(|(at, _, fate)| (*at, *fate));
-        fates.clone().rfind(|(_, fate)| !fate.is_of_a_message()).or_else(|| fates.clone().next_back())
+            .filter(|(time, replica, _)| *replica == node && *time <= until)
+            .map(|(time, _, event)| (*time, *event));
+        events.clone().rfind(|(_, event)| !event.is_of_a_message()).or_else(|| events.clone().next_back())
     }
 
-    pub fn is_on(&self, node: NodeId, at: SimTime) -> bool {
-        matches!(self.fate_at(node, at), Some((_, Fate::Stored | Fate::Hinted(_))))
+    pub fn is_on(&self, node: NodeId, time: SimTime) -> bool {
+        matches!(self.fate_at(node, time), Some((_, Fate::Stored | Fate::Hinted(_))))
     }
 }

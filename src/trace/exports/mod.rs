@@ -1,4 +1,4 @@
-//! A recorded run for other programs: events for trace viewers, operations for spreadsheets.
+//! Exports a recording for other tools: trace events for Perfetto, and operations as CSV.
 
 mod operations;
 mod perfetto;

@@ -15,8 +15,8 @@ use crate::workload::OpKind;
 use dynamo_sim_data::narration::formatting::join_truncated;
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// The CSV of the operations with the `chosen` indices. An update is one row.
-pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {
+/// Returns a CSV table of the operations with the `selected` indices. An update is a single row.
+pub(crate) fn operations(recording: &Recording, config: &RunConfig, selected: &BTreeSet<u32>) -> Vec<u8> {
     let names = TraceFormatter { config };
     let mut rows = vec![texts(&[
         "at_ms",
@@ -33,11 +33,11 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
         "read",
         "written",
     ])];
-    let mut chosen: Vec<usize> = chosen.iter().map(|index| *index as usize).collect();
+    let mut selected: Vec<usize> = selected.iter().map(|index| *index as usize).collect();
     // An operation may start later than intended if its client is busy, and a workload trace is sorted by intended
     // time.
-    sort::by_key(&mut chosen, |index| recording.operations[*index].intended);
-    for index in chosen {
+    sort::by_key(&mut selected, |index| recording.operations[*index].intended);
+    for index in selected {
         let operation = &recording.operations[index];
         // The get and the put of an update follow it in the list, and hold its details.
         let parts =
@@ -47,7 +47,7 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
             _ => operation,
         };
         let size = operation.written.as_ref().map_or(String::new(), |version| version.size().to_string());
-        let versions =
+        let format_versions =
             |versions: &[Version]| join_truncated(versions.iter().map(|version| names.export_version(version)), " | ");
         rows.push(vec![
             plain(operation.intended.as_ms()),
@@ -61,8 +61,8 @@ pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTr
             operation.coordinator.or(read.coordinator).map_or(String::new(), |node| names.node(node)),
             read.missed.to_string(),
             plain(read.missed_for.as_ms()),
-            versions(&read.read),
-            versions(operation.written.as_slice()),
+            format_versions(&read.read),
+            format_versions(operation.written.as_slice()),
         ]);
     }
     csv(rows)

@@ -1,7 +1,7 @@
-//! A recording as trace events in JSON, the format that Perfetto (ui.perfetto.dev) and Chrome's `about:tracing` open.
+//! Exports a recording as JSON trace events, which Perfetto (ui.perfetto.dev) and Chrome's `about:tracing` can open.
 //!
-//! Nodes and groups of clients are processes; operations are slices on the threads of their sessions; a message is a
-//! flow from a slice at its sender to one at its receiver. Source: "Trace Event Format", Google, 2016.
+//! Nodes and client groups become processes, and operations become slices on the threads of their sessions. A message
+//! is a flow from a slice at its sender to one at its receiver. Source: "Trace Event Format", Google, 2016.
 //!
 //! A flow is bound to its two slices by `bind_id`. Separate flow events are bound by time, which joins the wrong slices
 //! whenever a node handles several messages at one instant.
@@ -30,7 +30,7 @@ enum Event {
     Slice(std::cmp::Reverse<Span>, u32),
     Sent(u32),
     Arrived(u32),
-    /// A change by one in the number of hints that a node keeps, or of peers that it suspects.
+    /// An increment or decrement of the number of hints that a node holds, or of peers that it suspects.
     Count(Counter, NodeId, i32),
     /// The queueing time of a storage task that begins now.
     Waited(NodeId, Span),
@@ -49,18 +49,18 @@ const FAULTS: u32 = 1;
 /// A thread of a process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Track {
-    /// The occurrences of the fault of a step.
+    /// The occurrences of the fault of the step with this index.
     Fault(u32),
     Messages(NodeId),
-    /// When a node is crashed or paused.
+    /// The intervals in which a node is crashed or paused.
     State(NodeId),
-    /// A session has further lanes for operations that overlap. Its messages are on the first.
+    /// One lane of a session. Overlapping operations get additional lanes. Messages are on the first lane.
     Session(SessionId, u32),
 }
 
 impl Track {
-    fn from_endpoint(end: Endpoint) -> Track {
-        match (end.as_node(), end.as_client()) {
+    fn from_endpoint(endpoint: Endpoint) -> Track {
+        match (endpoint.as_node(), endpoint.as_client()) {
             (Some(node), _) => Track::Messages(node),
             (None, Some(session)) => Track::Session(session, 0),
             (None, None) => unreachable!("an end is a node or a client"),
@@ -81,13 +81,13 @@ struct Writer<'a> {
     text: String,
     slices: Vec<Slice>,
     events: Vec<(SimTime, Event)>,
-    /// For each lane of each session, its latest operation and the time at which that ends.
+    /// The latest operation and its end time, for each lane of each session.
     lanes: BTreeMap<SessionId, Vec<(OpId, SimTime)>>,
     /// The `tid` of each track in use.
     threads: BTreeMap<Track, u32>,
 }
 
-/// The trace events of the messages and operations with these indices, and of all faults and counters.
+/// Returns the trace events for the messages and operations with the given indices, and for all faults and counters.
 pub(crate) fn perfetto(
     recording: &Recording,
     config: &RunConfig,
@@ -108,7 +108,7 @@ pub(crate) fn perfetto(
     writer.add_counts();
     for &index in messages {
         let message = &recording.messages[index as usize];
-        writer.threads.extend([message.from, message.to].map(|end| (Track::from_endpoint(end), 0)));
+        writer.threads.extend([message.from, message.to].map(|endpoint| (Track::from_endpoint(endpoint), 0)));
         writer.events.push((message.sent, Event::Sent(index)));
         if matches!(message.end, MessageEnd::Arrived(Reception::Taken)) {
             writer.events.push((message.arrives.max(message.sent + INSTANT), Event::Arrived(index)));
@@ -128,7 +128,7 @@ fn us(ns: u64) -> String {
 }
 
 impl Writer<'_> {
-    /// The `pid` and `tid` of a track.
+    /// Returns the `pid` and `tid` of a track.
     fn ids(&self, track: Track) -> (u32, u32) {
         let process = match track {
             Track::Fault(_) => FAULTS,
@@ -138,46 +138,52 @@ impl Writer<'_> {
         (process, self.threads[&track])
     }
 
-    /// The process of a node. A coordinator that is embedded in clients belongs to the process of their group.
+    /// Returns the `pid` of a node. A coordinator that is embedded in clients belongs to the process of their group.
     fn process_of_node(&self, node: NodeId) -> u32 {
         let config = self.names.config;
-        let Some(hidden) = node.index().checked_sub(config.node_names.len()) else { return FAULTS + 1 + node.0 };
+        let Some(hidden_index) = node.index().checked_sub(config.node_names.len()) else { return FAULTS + 1 + node.0 };
         let mut groups = config.groups.iter().filter(|group| matches!(group.routing, Routing::ClientDriven { .. }));
-        self.process_of(groups.nth(hidden).expect("a hidden node belongs to a group").first_session)
+        self.process_of(groups.nth(hidden_index).expect("a hidden node belongs to a group").first_session)
     }
 
     fn process_of(&self, session: SessionId) -> u32 {
         let config = self.names.config;
         let group = config.groups.partition_point(|group| group.first_session.0 + group.sessions <= session.0);
-        let scripted = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
-        let place = if session.0 < scripted { group as u32 } else { config.groups.len() as u32 + session.0 - scripted };
-        FAULTS + 1 + config.node_names.len() as u32 + place
+        let first_scripted = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
+        let offset = if session.0 < first_scripted {
+            group as u32
+        } else {
+            config.groups.len() as u32 + session.0 - first_scripted
+        };
+        FAULTS + 1 + config.node_names.len() as u32 + offset
     }
 
-    fn add_slice(&mut self, at: SimTime, slice: Slice) {
+    fn add_slice(&mut self, time: SimTime, slice: Slice) {
         let order = std::cmp::Reverse(slice.length);
-        self.events.push((at, Event::Slice(order, self.slices.len() as u32)));
+        self.events.push((time, Event::Slice(order, self.slices.len() as u32)));
         self.threads.insert(slice.track, 0);
         self.slices.push(slice);
     }
 
-    /// Adds the slices of the chosen operations, including the get and the put of each update.
-    fn add_operations(&mut self, chosen: &BTreeSet<u32>) {
+    /// Adds the slices of the selected operations, including the get and the put of each update.
+    fn add_operations(&mut self, selected: &BTreeSet<u32>) {
         let recording = self.recording;
-        let chosen: BTreeSet<OpId> = chosen.iter().map(|at| parent_op(recording.operations[*at as usize].id)).collect();
-        for operation in recording.operations.iter().filter(|operation| chosen.contains(&recording.whole(operation.id)))
+        let selected: BTreeSet<OpId> =
+            selected.iter().map(|index| parent_op(recording.operations[*index as usize].id)).collect();
+        for operation in
+            recording.operations.iter().filter(|operation| selected.contains(&recording.whole(operation.id)))
         {
-            let ends = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
+            let ended_at = operation.ends.unwrap_or(recording.end).max(operation.begins + INSTANT);
             // A script may begin an operation before the same client's previous operation has finished.
             let lanes = self.lanes.entry(operation.session).or_default();
-            let whole_id = recording.whole(operation.id);
-            let free =
-                lanes.iter().position(|(last, end)| (operation.part && *last == whole_id) || *end <= operation.begins);
-            let lane = free.unwrap_or(lanes.len());
+            let parent_id = recording.whole(operation.id);
+            let free_lane =
+                lanes.iter().position(|(last, end)| (operation.part && *last == parent_id) || *end <= operation.begins);
+            let lane = free_lane.unwrap_or(lanes.len());
             if lane == lanes.len() {
-                lanes.push((whole_id, ends));
+                lanes.push((parent_id, ended_at));
             }
-            lanes[lane] = (whole_id, ends.max(lanes[lane].1));
+            lanes[lane] = (parent_id, ended_at.max(lanes[lane].1));
             let track = Track::Session(operation.session, lane as u32);
             let outcome = operation.outcome.map_or("under way", |outcome| outcome.word());
             let name = self.names.op(operation.id, operation.step);
@@ -187,14 +193,17 @@ impl Writer<'_> {
                 operation.missed
             );
             let name = format!("{} {}", verb(operation.kind), self.names.key(operation.key));
-            self.add_slice(operation.begins, Slice { track, name, length: ends.since(operation.begins), arguments });
+            self.add_slice(
+                operation.begins,
+                Slice { track, name, length: ended_at.since(operation.begins), arguments },
+            );
         }
     }
 
     /// Adds slices for faults, and for nodes that are down or paused.
     fn add_fault_spans(&mut self) {
         let recording = self.recording;
-        for (number, span) in recording.spans.iter().enumerate() {
+        for (index, span) in recording.spans.iter().enumerate() {
             let (track, name) = match &span.what {
                 SpanKind::Fault(step) => {
                     let action: &Action = &self.names.config.steps[*step as usize].action;
@@ -209,7 +218,7 @@ impl Writer<'_> {
                 }
             };
             let length = span.to.since(span.from).max(INSTANT);
-            self.add_slice(span.from, Slice { track, name, length, arguments: format!("\"stretch\":{number}") });
+            self.add_slice(span.from, Slice { track, name, length, arguments: format!("\"stretch\":{index}") });
         }
     }
 
@@ -218,43 +227,45 @@ impl Writer<'_> {
             self.events.push((hint.at, Event::Count(Counter::Hints, hint.holder, 1)));
             self.events.extend(hint.ends.map(|(end, _)| (end, Event::Count(Counter::Hints, hint.holder, -1))));
         }
-        self.events.extend(self.recording.waits.iter().map(|(at, node, waited)| (*at, Event::Waited(*node, *waited))));
+        self.events
+            .extend(self.recording.waits.iter().map(|(time, node, waited)| (*time, Event::Waited(*node, *waited))));
     }
 
     fn write(mut self) -> String {
         self.write_names();
         let mut counts: BTreeMap<(Counter, NodeId), i32> = BTreeMap::new();
         let mut events = std::mem::take(&mut self.events).into_iter().peekable();
-        while let Some((at, event)) = events.next() {
+        while let Some((time, event)) = events.next() {
             match event {
-                Event::Slice(_, number) => {
-                    let Slice { track, name, length, arguments } = &self.slices[number as usize];
+                Event::Slice(_, index) => {
+                    let Slice { track, name, length, arguments } = &self.slices[index as usize];
                     let (process, thread) = self.ids(*track);
                     let _ = writeln!(
                         self.text,
                         "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{},\"dur\":{},\"name\":{},\"args\":{{{arguments}}}}},",
-                        us(at.0),
+                        us(time.0),
                         us(length.0),
                         quoted(name)
                     );
                 }
-                Event::Sent(index) => self.write_end(at, index, true),
-                Event::Arrived(index) => self.write_end(at, index, false),
-                Event::Count(counter, node, by) => {
+                Event::Sent(index) => self.write_end(time, index, true),
+                Event::Arrived(index) => self.write_end(time, index, false),
+                Event::Count(counter, node, delta) => {
                     let count = counts.entry((counter, node)).or_default();
-                    *count += by;
+                    *count += delta;
                     // If a counter changes several times at one instant, only its last value is written.
-                    let is_same = |(then, next): &(SimTime, Event)| {
-                        *then == at && matches!(next, Event::Count(of, at, _) if (*of, *at) == (counter, node))
+                    let is_same = |(next_time, next): &(SimTime, Event)| {
+                        *next_time == time
+                            && matches!(next, Event::Count(kind, other, _) if (*kind, *other) == (counter, node))
                     };
                     if events.peek().is_some_and(is_same) {
                         continue;
                     }
                     let name = if counter == Counter::Hints { "hints" } else { "suspects" };
                     let count = f64::from(*count);
-                    self.write_counter(at, node, name, count);
+                    self.write_counter(time, node, name, count);
                 }
-                Event::Waited(node, waited) => self.write_counter(at, node, "storage queue (ms)", waited.as_ms()),
+                Event::Waited(node, waited) => self.write_counter(time, node, "storage queue (ms)", waited.as_ms()),
             }
         }
         // JSON does not allow a trailing comma.
@@ -263,27 +274,27 @@ impl Writer<'_> {
         self.text
     }
 
-    fn write_counter(&mut self, at: SimTime, node: NodeId, name: &str, value: f64) {
+    fn write_counter(&mut self, time: SimTime, node: NodeId, name: &str, value: f64) {
         let process = self.process_of_node(node);
-        let at = us(at.0);
+        let time = us(time.0);
         let _ = writeln!(
             self.text,
-            "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{at},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
+            "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{time},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
         );
     }
 
     /// Writes the sending or the receipt of a message as a slice, with a flow if the message arrives.
-    fn write_end(&mut self, at: SimTime, index: u32, is_sender: bool) {
+    fn write_end(&mut self, time: SimTime, index: u32, is_sender: bool) {
         let message = &self.recording.messages[index as usize];
         let (process, thread) = self.ids(Track::from_endpoint(if is_sender { message.from } else { message.to }));
-        let at = us(at.0);
+        let time = us(time.0);
         let length = us(INSTANT.0);
         let leg = message.leg.name();
         let arrives = matches!(message.end, MessageEnd::Arrived(Reception::Taken));
         let fate = match message.end {
             _ if !is_sender => "taken",
             MessageEnd::UnderWay => "under way",
-            MessageEnd::Lost(why) => drop_reason_keyword(why),
+            MessageEnd::Lost(reason) => drop_reason_keyword(reason),
             MessageEnd::Arrived(Reception::Taken) => "sent",
             MessageEnd::Arrived(Reception::Stopped) => "cut on its way",
             MessageEnd::Arrived(Reception::ReceiverDown) => "receiver down",
@@ -295,12 +306,12 @@ impl Writer<'_> {
             if arrives { format!("\"bind_id\":\"{:#x}\",\"{direction}\":true,", index + 1) } else { String::new() };
         let _ = writeln!(
             self.text,
-            "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{at},\"dur\":{length},\"cat\":\"message\",\
+            "{{\"ph\":\"X\",\"pid\":{process},\"tid\":{thread},\"ts\":{time},\"dur\":{length},\"cat\":\"message\",\
              \"name\":\"{lost}{leg}\",{flow}\"args\":{{\"message\":{index},\"fate\":\"{fate}\"}}}},"
         );
     }
 
-    /// Names processes and threads, and gives the threads their numbers.
+    /// Assigns thread IDs, and writes the names of processes and threads.
     fn write_names(&mut self) {
         let config = self.names.config;
         let clients = crate::campaign::runs::names::group_names(config);
@@ -314,7 +325,7 @@ impl Writer<'_> {
                  {{\"ph\":\"M\",\"pid\":{process},\"ts\":0,\"name\":\"process_sort_index\",\"args\":{{\"sort_index\":{process}}}}},"
             );
         }
-        // As in Linux, threads and processes share one range of ids: a thread with the id of a process is its main thread.
+        // As in Linux, threads and processes share one ID space: a thread with the ID of a process is its main thread.
         for (thread, id) in self.threads.values_mut().zip(ids) {
             *thread = id;
         }

@@ -1,5 +1,5 @@
-//! The analysis after a run: which writes are lost, which writes reads missed, and which operations are notable
-//! ("finds").
+//! Analyses a finished recording: finds lost writes and the writes that stale reads missed, and collects the notable
+//! operations as highlights.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,13 +15,13 @@ use crate::staleness::{MISSED_SHOWN, ReadVerdict};
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
 
-/// How many of the slowest operations are among the finds.
+/// The number of slowest operations to include in the highlights.
 const SLOWEST: usize = 10;
 
 /// The copies and hints at the end of a run that will never reach an owner of their key.
 #[derive(Debug, Default)]
 pub(super) struct Stranded {
-    /// Indices into [`Recording::stored`].
+    /// Indices into [`Recording::storage_changes`].
     pub copies: BTreeSet<usize>,
     /// Indices into [`Recording::hints`].
     pub hints: BTreeSet<usize>,
@@ -30,18 +30,20 @@ pub(super) struct Stranded {
 }
 
 impl Operation {
-    /// The time from the operation's intended start until its end.
+    /// Returns the time from the operation's intended start to its end, or `None` if it has not ended.
     pub fn latency(&self) -> Option<Span> {
-        self.ends.map(|ends| ends.since(self.intended))
+        self.ends.map(|ended_at| ended_at.since(self.intended))
     }
 }
 
 impl Recording {
-    /// The slowest successful operations that `is_asked` accepts, slowest first. An update counts as one operation.
-    pub fn slowest(&self, count: usize, is_asked: impl Fn(&Operation) -> bool) -> Vec<Find> {
-        let is_done = |of: &Operation| !of.part && of.outcome == Some(Outcome::Ok) && is_asked(of);
-        let done = (0..).zip(&self.operations).filter(|(_, of)| is_done(of));
-        let mut ranked: Vec<_> = done.map(|(index, operation)| (Reverse(operation.latency()), index)).collect();
+    /// Returns the `count` slowest successful operations that match `predicate`, slowest first. An update counts as one
+    /// operation.
+    pub fn slowest(&self, count: usize, predicate: impl Fn(&Operation) -> bool) -> Vec<Find> {
+        let is_candidate =
+            |operation: &Operation| !operation.part && operation.outcome == Some(Outcome::Ok) && predicate(operation);
+        let candidates = (0..).zip(&self.operations).filter(|(_, operation)| is_candidate(operation));
+        let mut ranked: Vec<_> = candidates.map(|(index, operation)| (Reverse(operation.latency()), index)).collect();
         if count < ranked.len() {
             ranked.select_nth_unstable(count);
             ranked.truncate(count);
@@ -50,17 +52,19 @@ impl Recording {
         ranked.into_iter().map(|(_, operation)| self.find(FindKind::Slowest, operation, None)).collect()
     }
 
-    /// The operations related to a find: its own first, then the writes that a read missed, or that are concurrent with
-    /// a write or have replaced it.
-    pub fn neighbours(&self, find: &Find) -> Vec<u32> {
-        let subject = &self.operations[find.operation as usize];
-        let changed = self.stored.partition_point(|stored| stored.at < find.at);
-        let changed =
-            self.stored[changed..].iter().take_while(|stored| stored.at == find.at && find.kind.is_of_writes());
-        let there = changed.filter(|stored| stored.key == find.key).flat_map(|stored| stored.versions.iter());
+    /// Returns the operations related to a highlight: its own operation first, then the writes that a read missed, or
+    /// that are concurrent with a write or have replaced it.
+    pub fn neighbours(&self, highlight: &Find) -> Vec<u32> {
+        let subject = &self.operations[highlight.operation as usize];
+        let changed = self.stored.partition_point(|stored| stored.at < highlight.at);
+        let changed = self.stored[changed..]
+            .iter()
+            .take_while(|stored| stored.at == highlight.at && highlight.kind.is_of_writes());
+        let stored_versions =
+            changed.filter(|stored| stored.key == highlight.key).flat_map(|stored| stored.versions.iter());
         let versions =
-            subject.missed_versions.iter().copied().chain(there.filter_map(|version| self.index_of(version)));
-        let mut operations = vec![find.operation];
+            subject.missed_versions.iter().copied().chain(stored_versions.filter_map(|version| self.index_of(version)));
+        let mut operations = vec![highlight.operation];
         for operation in versions.filter_map(|version| self.versions[version as usize].operation) {
             if !operations.contains(&operation) {
                 operations.push(operation);
@@ -69,7 +73,7 @@ impl Recording {
         operations
     }
 
-    /// Fills in the missed and the lost writes, and the list of finds.
+    /// Fills in the missed writes, the lost writes and the list of highlights.
     pub(super) fn collect_finds(
         &mut self,
         config: &RunConfig,
@@ -81,40 +85,43 @@ impl Recording {
         let overwrites = if config.node.versioning.scheme == Scheme::LastWriteWins { Some(overwrites) } else { None };
         self.find_lost(config.node.deletes.are_forgotten(), overwrites, stranded);
         let stale = stale.iter().map(|(operation, _)| (FindKind::StaleRead, *operation));
-        let failed =
-            (0..).zip(&self.operations).filter(|(_, of)| !of.part && of.outcome.is_some_and(|of| of != Outcome::Ok));
+        let failed = (0..)
+            .zip(&self.operations)
+            .filter(|(_, op)| !op.part && op.outcome.is_some_and(|outcome| outcome != Outcome::Ok));
         let ended = stale.chain(failed.map(|(operation, _)| (FindKind::Failure, operation)));
         let ended = ended.map(|(kind, operation)| self.find(kind, operation, self.operations[operation as usize].ends));
-        let lost = self.versions.iter().filter_map(|made| Some((made.operation?, made.lost?)));
-        let lost = lost.map(|(operation, at)| self.find(FindKind::LostWrite, operation, Some(at)));
-        let mut finds: Vec<Find> = ended.chain(lost).chain(self.conflicts()).collect();
-        sort::by_key(&mut finds, |find| (find.at, find.kind, find.operation));
-        // Two coordinators may have made two versions of one lost put.
-        finds.dedup();
-        finds.extend(self.slowest(SLOWEST, |_| true));
-        self.finds = finds;
+        let lost = self.versions.iter().filter_map(|created| Some((created.operation?, created.lost?)));
+        let lost = lost.map(|(operation, time)| self.find(FindKind::LostWrite, operation, Some(time)));
+        let mut highlights: Vec<Find> = ended.chain(lost).chain(self.conflicts()).collect();
+        sort::by_key(&mut highlights, |highlight| (highlight.at, highlight.kind, highlight.operation));
+        // Two coordinators may have created two versions of one lost put.
+        highlights.dedup();
+        highlights.extend(self.slowest(SLOWEST, |_| true));
+        self.finds = highlights;
     }
 
-    fn find(&self, kind: FindKind, operation: u32, at: Option<SimTime>) -> Find {
-        let found = &self.operations[operation as usize];
-        Find { at: at.unwrap_or(found.begins), kind, key: found.key, operation }
+    /// Creates a highlight for an operation. `time` defaults to the operation's start.
+    fn find(&self, kind: FindKind, operation: u32, time: Option<SimTime>) -> Find {
+        let recorded = &self.operations[operation as usize];
+        Find { at: time.unwrap_or(recorded.begins), kind, key: recorded.key, operation }
     }
 
     /// Identifies the writes that stale reads missed, by the acknowledgement times in each read's verdict.
     fn find_missed(&mut self, stale: &[(u32, ReadVerdict)]) {
-        let acked = (0..).zip(&self.versions).filter_map(|(index, made)| Some(((made.key, made.acked?), index)));
+        let acked =
+            (0..).zip(&self.versions).filter_map(|(index, created)| Some(((created.key, created.acked?), index)));
         let mut acked: Vec<_> = acked.collect();
         sort::ascending(&mut acked);
         for (operation, verdict) in stale {
             let operation = &mut self.operations[*operation as usize];
-            let shown = &verdict.oldest_missed[..MISSED_SHOWN.min(verdict.missed as usize)];
-            for (place, at) in shown.iter().enumerate() {
-                let wanted = (operation.key, *at);
+            let missed_times = &verdict.oldest_missed[..MISSED_SHOWN.min(verdict.missed as usize)];
+            for (position, acked_at) in missed_times.iter().enumerate() {
+                let target = (operation.key, *acked_at);
                 // Several writes may have been acknowledged at the same instant, and each must be matched only once.
-                let same_before = shown[..place].iter().filter(|before| *before == at).count();
-                let first = acked.partition_point(|(of, _)| *of < wanted);
-                if let Some((of, index)) = acked.get(first + same_before)
-                    && *of == wanted
+                let duplicates = missed_times[..position].iter().filter(|earlier| *earlier == acked_at).count();
+                let first = acked.partition_point(|(entry, _)| *entry < target);
+                if let Some((entry, index)) = acked.get(first + duplicates)
+                    && *entry == target
                 {
                     operation.missed_versions.push(*index);
                 }
@@ -122,28 +129,28 @@ impl Recording {
         }
     }
 
-    /// Until when each version was held, as a copy or as a hint; [`SimTime::MAX`] if it still is. A stranded copy
-    /// counts only until it was stored.
+    /// Returns the time until which each version was held as a copy or a hint, or [`SimTime::MAX`] if it is still held.
+    /// A stranded copy counts only up to the time at which it was stored.
     fn held_until(&self, stranded: &Stranded) -> Vec<SimTime> {
-        let mut until: Vec<SimTime> = self.versions.iter().map(|made| made.at).collect();
-        let mut next = Map::default();
+        let mut until: Vec<SimTime> = self.versions.iter().map(|created| created.at).collect();
+        let mut next_change = Map::default();
         for (position, stored) in self.stored.iter().enumerate().rev() {
-            let mut replaced = next.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
+            let mut replaced_at = next_change.insert((stored.node, stored.key), stored.at).unwrap_or(SimTime::MAX);
             if stranded.copies.contains(&position) {
-                replaced = stored.at;
+                replaced_at = stored.at;
             }
             for index in stored.versions.iter().filter_map(|version| self.index_of(version)) {
-                until[index as usize] = until[index as usize].max(replaced);
+                until[index as usize] = until[index as usize].max(replaced_at);
             }
         }
         for (position, hint) in self.hints.iter().enumerate() {
             if let Some(index) = self.index_of(&hint.version) {
-                let ended = match hint.ends {
-                    Some((at, _)) => at,
+                let ended_at = match hint.ends {
+                    Some((time, _)) => time,
                     None if stranded.hints.contains(&position) => hint.at,
                     None => SimTime::MAX,
                 };
-                until[index as usize] = until[index as usize].max(ended);
+                until[index as usize] = until[index as usize].max(ended_at);
             }
         }
         for index in stranded.arriving.iter().filter_map(|version| self.index_of(version)) {
@@ -158,17 +165,19 @@ impl Recording {
         let mut until = self.held_until(stranded);
         // A version is created after its ancestors, so in reverse order all its descendants have already been visited.
         for index in (0..self.versions.len() as u32).rev() {
-            let made = &self.versions[index as usize];
+            let created = &self.versions[index as usize];
             let first = first_version_of_operation(self, index) as usize;
             // A delete is not lost when its tombstone has been garbage-collected.
-            let is_collected =
-                collects_tombstones && made.version.is_tombstone() && made.acked.is_some() && overwrites.is_none();
+            let is_collected = collects_tombstones
+                && created.version.is_tombstone()
+                && created.acked.is_some()
+                && overwrites.is_none();
             let last = if is_collected { SimTime::MAX } else { until[index as usize].max(until[first]) };
             until[first] = last;
-            let seen = made.parents.iter().filter_map(|write| self.index_of_write(*write));
-            for before in seen {
-                let before = first_version_of_operation(self, before) as usize;
-                until[before] = until[before].max(last);
+            let parents = created.parents.iter().filter_map(|write| self.index_of_write(*write));
+            for parent in parents {
+                let parent = first_version_of_operation(self, parent) as usize;
+                until[parent] = until[parent].max(last);
             }
         }
         if let Some(overwrites) = overwrites {
@@ -176,8 +185,8 @@ impl Recording {
         }
         for index in 0..self.versions.len() as u32 {
             let last = until[first_version_of_operation(self, index) as usize];
-            let made = &mut self.versions[index as usize];
-            made.lost = if made.acked.is_some() && last != SimTime::MAX { Some(last) } else { None };
+            let created = &mut self.versions[index as usize];
+            created.lost = if created.acked.is_some() && last != SimTime::MAX { Some(last) } else { None };
         }
     }
 
@@ -204,8 +213,9 @@ impl Recording {
     }
 }
 
-/// The versions of one put are equivalent, so the first represents them all.
+/// Returns the first version created by the same operation. The versions of one put are equivalent, so the first
+/// represents them all.
 fn first_version_of_operation(recording: &Recording, index: u32) -> u32 {
     let operation = recording.versions[index as usize].operation;
-    operation.map_or(index, |of| recording.operations[of as usize].made[0])
+    operation.map_or(index, |op_index| recording.operations[op_index as usize].made[0])
 }

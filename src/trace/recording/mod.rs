@@ -1,8 +1,8 @@
 //! A whole run as plain data in chronological order, for the playback page, sequence diagrams and exports.
 //!
 //! [`Recorder`] observes a run. Whenever state changes, such as a node's versions or suspicions, the recorder reads it
-//! from the nodes instead of deriving it from other events. Memory grows with the run, unlike that of a
-//! [`crate::trace`].
+//! from the nodes instead of deriving it from other events. Unlike a [`crate::trace::Trace`], a recording uses memory
+//! in proportion to the run.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -43,7 +43,8 @@ pub(crate) fn record(config: &RunConfig) -> (Recording, RunEnd) {
     (recorder.finish(end.ended_at), end)
 }
 
-/// Records as much of a run as the finds of some keys need: no messages, and no preference lists. `None` is all keys.
+/// Simulates a run and records only what is needed for the highlights of `keys`, or of all keys if `None`. Messages and
+/// preference lists are omitted.
 pub(crate) fn record_finds(config: &RunConfig, keys: Option<BTreeSet<KeyId>>) -> Recording {
     let mut recorder = Recorder::new(config);
     recorder.is_for_finds = true;
@@ -55,16 +56,15 @@ pub(crate) fn record_finds(config: &RunConfig, keys: Option<BTreeSet<KeyId>>) ->
 /// Everything that happened in a run. Indices (`u32`) refer to the lists of this struct.
 #[derive(Debug, Default)]
 pub struct Recording {
-    /// The messages, in the order in which they were sent.
+    /// The messages, in send order.
     pub messages: Vec<Message>,
-    /// The operations, in the order in which they began. An update is followed by its get and put as separate
-    /// operations.
+    /// The operations, in start order. An update is followed by its get and put as separate operations.
     pub operations: Vec<Operation>,
     /// Maps the get with which an update restarted to the original update.
     restarts: Map<OpId, OpId>,
-    /// The versions, in the order of their creation. The initial value of a key comes first.
+    /// The versions, in creation order. The initial value of a key comes first.
     pub versions: Vec<CreatedVersion>,
-    /// The changes of what nodes store. Each entry is valid until the next entry with the same node and key.
+    /// Changes to the nodes' stored versions. Each entry is valid until the next entry with the same node and key.
     pub stored: Vec<Stored>,
     /// The hints, in the order in which they were stored.
     pub hints: Vec<Hint>,
@@ -72,70 +72,75 @@ pub struct Recording {
     pub spans: Vec<StateSpan>,
     /// The preference lists of keys. Each is valid from its time until the key's next list.
     pub lists: Vec<PreferenceList>,
-    /// The tokens of the ring; `None` if keys are placed by modulo, which has no circle.
+    /// The tokens of the ring, or `None` for modulo placement, which has no tokens.
     pub tokens: Option<tokens::Tokens>,
     /// The start time, node and queueing time of each storage task that had to wait.
     pub waits: Vec<(SimTime, NodeId, Span)>,
-    /// Steps of the script as they begin, with their index in the configuration.
+    /// The start time of each script step, with its index in the configuration.
     pub steps: Vec<(SimTime, u32)>,
     /// The notable operations in chronological order, followed by the slowest operations, slowest first.
     pub finds: Vec<Find>,
-    /// The end of the run.
+    /// The time at which the run ended.
     pub end: SimTime,
-    /// The index of each version.
+    /// The index of each version, by write ID and hash.
     version_indices: Map<(WriteId, u64), u32>,
-    /// The index of the last version of each write: two coordinators may have made two.
+    /// The index of each write's last version. Two coordinators may have created two versions of one write.
     by_write: Map<WriteId, u32>,
 }
 
 impl Recording {
-    /// The id of the update that a get or put belongs to, or else the operation's own id.
+    /// Returns the ID of the update that a get or put belongs to, following restarts. Other operations keep their own
+    /// ID.
     pub(crate) fn whole(&self, part: OpId) -> OpId {
-        let first = dynamo_sim_data::narration::names::parent_op(part);
-        self.restarts.get(&first).copied().unwrap_or(first)
+        let parent = dynamo_sim_data::narration::names::parent_op(part);
+        self.restarts.get(&parent).copied().unwrap_or(parent)
     }
 
-    /// The index of a version in `versions`.
+    /// Returns the index of a version in `versions`.
     pub fn index_of(&self, version: &Version) -> Option<u32> {
         self.version_indices.get(&(version.write(), version.hash())).copied()
     }
 
-    /// The keys that were ever stored or operated on.
+    /// Returns all keys that were stored or operated on.
     pub fn keys(&self) -> BTreeSet<KeyId> {
-        self.stored.iter().map(|stored| stored.key).chain(self.operations.iter().map(|of| of.key)).collect()
+        self.stored
+            .iter()
+            .map(|stored| stored.key)
+            .chain(self.operations.iter().map(|operation| operation.key))
+            .collect()
     }
 
-    /// The index of a version that a write made.
+    /// Returns the index of the last version that a write created.
     pub fn index_of_write(&self, write: WriteId) -> Option<u32> {
         self.by_write.get(&write).copied()
     }
 
-    /// The indices of all true ancestors of a version, regardless of what its clock says.
+    /// Returns the indices of all causal ancestors of a version, regardless of what its clock claims.
     pub fn history_of(&self, version: u32) -> BTreeSet<u32> {
         let mut seen = BTreeSet::new();
-        let mut next = vec![version];
-        while let Some(index) = next.pop() {
+        let mut stack = vec![version];
+        while let Some(index) = stack.pop() {
             let parents = self.versions[index as usize].parents.iter();
-            next.extend(parents.filter_map(|write| self.index_of_write(*write)).filter(|parent| seen.insert(*parent)));
+            stack.extend(parents.filter_map(|write| self.index_of_write(*write)).filter(|parent| seen.insert(*parent)));
         }
         seen
     }
 
-    fn add_version(&mut self, made: CreatedVersion) {
-        self.version_indices.insert((made.version.write(), made.version.hash()), self.versions.len() as u32);
-        self.by_write.insert(made.version.write(), self.versions.len() as u32);
-        self.versions.push(made);
+    fn add_version(&mut self, created: CreatedVersion) {
+        self.version_indices.insert((created.version.write(), created.version.hash()), self.versions.len() as u32);
+        self.by_write.insert(created.version.write(), self.versions.len() as u32);
+        self.versions.push(created);
     }
 }
 
-/// Keys with versions of them.
+/// A list of keys, each with its versions.
 pub type Batch = Box<[(KeyId, Siblings)]>;
 
-/// A message from its sending to its end.
+/// A recorded message and its final status.
 #[derive(Clone, Debug)]
 pub struct Message {
     pub sent: SimTime,
-    /// The time of arrival, actual or scheduled; the time of sending if no arrival was ever scheduled.
+    /// The actual or scheduled arrival time, or the send time if no arrival was ever scheduled.
     pub arrives: SimTime,
     pub from: Endpoint,
     pub to: Endpoint,
@@ -148,11 +153,11 @@ pub struct Message {
     pub key: Option<KeyId>,
     /// The outcome that the message reports, if it is a response to a client.
     pub outcome: Option<Outcome>,
-    /// The versions of `key` that it carries.
+    /// The versions of `key` that the message carries.
     pub carries: Siblings,
-    /// The further keys of a batch, with the versions that it carries.
+    /// The remaining keys of a batch, with their versions.
     pub further: Option<Batch>,
-    /// The keys that the message names without carrying their versions.
+    /// The keys that the message lists without their versions.
     pub listing: Option<Box<Listing>>,
     /// A description of an anti-entropy message that names no key.
     pub summary: Option<Box<str>>,
@@ -177,7 +182,7 @@ pub enum Role {
     /// A notice that all owners have a tombstone, so that it can be removed.
     Reap,
     Shutdown,
-    /// The connection of a request closes, because the process has crashed.
+    /// A request's connection closes because the process has crashed.
     Closing,
 }
 
@@ -185,7 +190,7 @@ impl Role {
     pub const ALL: [Role; 7] =
         [Role::Digest, Role::SecondRound, Role::Relay, Role::Refusal, Role::Reap, Role::Shutdown, Role::Closing];
 
-    /// The words for this role in the label of a message.
+    /// Returns the text for this role in a message label.
     pub const fn words(self) -> &'static str {
         match self {
             Role::Digest => "digest",
@@ -198,36 +203,38 @@ impl Role {
         }
     }
 
-    /// Whether the role's words replace those of the message type instead of being added to them.
+    /// Returns whether the role's label replaces that of the message type instead of being appended to it.
     pub const fn stands_alone(self) -> bool {
         matches!(self, Role::Refusal | Role::Reap | Role::Shutdown | Role::Closing)
     }
 }
 
 impl Message {
-    /// Every key that it is about. A key may occur more than once.
+    /// Returns all keys that the message is about. A key may occur more than once.
     pub fn keys(&self) -> impl Iterator<Item = KeyId> {
-        let further = self.further.iter().flatten().map(|(key, _)| *key);
-        self.key.into_iter().chain(further).chain(self.listing.iter().flat_map(|listing| listing.keys.iter().copied()))
+        let extra = self.further.iter().flatten().map(|(key, _)| *key);
+        self.key.into_iter().chain(extra).chain(self.listing.iter().flat_map(|listing| listing.keys.iter().copied()))
     }
 
-    /// The versions of a key that it carries.
+    /// Returns the versions of `key` that the message carries.
     pub fn versions_of(&self, key: KeyId) -> impl Iterator<Item = &Version> {
-        let further = self.further.iter().flatten().filter(move |(of, _)| *of == key).map(|(_, versions)| versions);
-        (self.key == Some(key)).then_some(&self.carries).into_iter().chain(further).flat_map(|versions| versions.iter())
+        let extra =
+            self.further.iter().flatten().filter(move |(entry_key, _)| *entry_key == key).map(|(_, versions)| versions);
+        (self.key == Some(key)).then_some(&self.carries).into_iter().chain(extra).flat_map(|versions| versions.iter())
     }
 }
 
-/// The keys in a message of anti-entropy or of a transfer that carries no versions.
+/// The keys listed in an anti-entropy or transfer message that carries no versions.
 #[derive(Clone, Debug)]
 pub struct Listing {
     pub purpose: Purpose,
     pub keys: Vec<KeyId>,
 }
 
+/// The reason why a message lists keys.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Purpose {
-    /// The sender gives the hashes of its copies.
+    /// The sender provides the hashes of its copies.
     Compare,
     /// The sender asks for the receiver's copies.
     Request,
@@ -236,20 +243,20 @@ pub enum Purpose {
 /// The final state of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MessageEnd {
-    /// Still on its way when the run ended.
+    /// The message was still in flight when the run ended.
     UnderWay,
     Arrived(Reception),
     Lost(DropReason),
 }
 
 impl MessageEnd {
-    /// Whether the message will never be handled.
+    /// Returns whether the message will never be handled.
     pub const fn is_lost(self) -> bool {
         matches!(self, MessageEnd::Lost(_) | MessageEnd::Arrived(Reception::Stopped | Reception::ReceiverDown))
     }
 }
 
-/// An operation of a client.
+/// A recorded client operation.
 #[derive(Clone, Debug)]
 pub struct Operation {
     pub id: OpId,
@@ -259,26 +266,27 @@ pub struct Operation {
     pub session: SessionId,
     pub kind: OpKind,
     pub key: KeyId,
-    /// Whether it is a part of an update.
+    /// Whether this is the get or the put of an update.
     pub part: bool,
     /// The intended start time, from which latency is measured.
     pub intended: SimTime,
-    /// When its request was sent.
+    /// The time at which the request was sent.
     pub begins: SimTime,
     /// The end time; `None` if the operation was still in progress when the run ended.
     pub ends: Option<SimTime>,
     pub outcome: Option<Outcome>,
-    /// What a read returned.
+    /// The versions that a read returned.
     pub read: Siblings,
-    /// The version that a write made, as far as the client knows.
+    /// The version that a write created, as far as the client knows.
     pub written: Option<Version>,
-    /// Indices of the versions that coordinators made for it: none for a read, two if two of them handled one put.
+    /// The indices of the versions created for this operation: none for a read, two if two coordinators handled one
+    /// put.
     pub made: SmallVec<[u32; 1]>,
-    /// The last coordinator that answered it.
+    /// The last coordinator that responded to the client.
     pub coordinator: Option<NodeId>,
-    /// Replicas whose answers counted towards R or W.
+    /// The replicas whose responses counted towards R or W.
     pub counted: SmallVec<[NodeId; 4]>,
-    /// How many acknowledged writes a read missed.
+    /// The number of acknowledged writes that a read missed.
     pub missed: u32,
     /// The indices of at most five versions that a read missed, oldest first, as far as those versions are known.
     pub missed_versions: SmallVec<[u32; 1]>,
@@ -286,13 +294,13 @@ pub struct Operation {
     pub missed_for: Span,
 }
 
-/// A version that a coordinator made.
+/// A version created by a coordinator, or an initial value.
 #[derive(Clone, Debug)]
 pub struct CreatedVersion {
     pub at: SimTime,
     pub key: KeyId,
     pub version: Version,
-    /// Index of its operation; `None` for initial values.
+    /// The index of the operation that wrote the version; `None` for initial values.
     pub operation: Option<u32>,
     /// The versions that the client had seen.
     pub parents: SmallVec<[WriteId; 1]>,
@@ -314,7 +322,7 @@ pub struct Stored {
     pub by: Option<AppliedBy>,
 }
 
-/// A hint from its storing to its end.
+/// A recorded hint and its lifetime.
 #[derive(Clone, Debug)]
 pub struct Hint {
     pub at: SimTime,
@@ -322,17 +330,18 @@ pub struct Hint {
     pub owner: NodeId,
     pub key: KeyId,
     pub version: Version,
-    /// `None` if it is still there at the end of the run.
+    /// When and why the hint was removed; `None` if it is still stored at the end of the run.
     pub ends: Option<(SimTime, HintEnd)>,
 }
 
+/// The reason why a hint was removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HintEnd {
     Delivered,
     /// A newer hint for the same owner and key replaced the hint.
     Replaced,
     Expired,
-    /// The store of hints was full.
+    /// The hint store was full.
     Full,
     /// The hint was lost with its holder's disk.
     Lost,
@@ -350,7 +359,7 @@ pub struct StateSpan {
 
 #[derive(Clone, Debug)]
 pub enum SpanKind {
-    /// A fault of the script or of chaos, by its step.
+    /// A scripted or random fault, identified by its step.
     Fault(u32),
     Crashed(NodeId, Option<DiskFate>),
     Paused(NodeId),
@@ -365,6 +374,7 @@ pub struct PreferenceList {
     pub key: KeyId,
     /// The N owners in order, and after them the stand-ins that a sloppy quorum would ask next.
     pub nodes: SmallVec<[NodeId; 5]>,
+    /// The number of owners at the start of `nodes`.
     pub owners: u8,
 }
 
@@ -374,7 +384,7 @@ pub struct Find {
     pub at: SimTime,
     pub kind: FindKind,
     pub key: KeyId,
-    /// Index of the operation: the stale read, the lost write, the failed or slow operation, the write that conflicts.
+    /// The index of the stale read, the lost or conflicting write, or the failed or slow operation.
     pub operation: u32,
 }
 
@@ -385,12 +395,12 @@ pub enum FindKind {
     /// A write that became a sibling of another.
     Conflict,
     Failure,
-    /// Among the slowest that succeeded.
+    /// One of the slowest successful operations.
     Slowest,
 }
 
 impl FindKind {
-    /// Whether this kind of find concerns what replicas store.
+    /// Returns whether this kind of highlight concerns the versions that replicas store.
     pub(crate) const fn is_of_writes(self) -> bool {
         matches!(self, FindKind::LostWrite | FindKind::Conflict)
     }

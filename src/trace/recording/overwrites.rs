@@ -1,5 +1,7 @@
+//! Tracks legitimate overwrites, so that they are not reported as lost writes.
+//!
 //! Under last write wins, a put or delete outside an update legitimately replaces every write of its key that began
-//! before it was acknowledged or first read. Time is measured as the number of operations begun, which also orders
+//! before it was acknowledged or first read. Time is measured as the number of operations started, which also orders
 //! events at the same instant.
 
 use std::collections::BTreeMap;
@@ -8,7 +10,7 @@ use super::Recording;
 use crate::kernel::time::SimTime;
 use crate::version::Version;
 
-/// Logical times for each write, keyed by the index of its operation. A logical time is the number of operations begun.
+/// Logical times for each write, keyed by the index of its operation.
 #[derive(Debug, Default)]
 pub(super) struct Overwrites {
     /// When each write was acknowledged or first read.
@@ -38,27 +40,28 @@ impl Overwrites {
         }
     }
 
-    /// Extends each entry of `until` to the lifetime of the writes that legitimately overwrote it. `until` gives, for
-    /// the first version of each put, how long that version or a descendant was held. A discarded tombstone counts as
-    /// held.
-    pub fn prolong(&self, recording: &Recording, until: &mut [SimTime]) {
+    /// Extends each entry of `held_until` to the lifetime of the writes that legitimately overwrote it. For the first
+    /// version of each put, `held_until` gives the time until which that version or a descendant was held. A discarded
+    /// tombstone counts as held.
+    pub fn prolong(&self, recording: &Recording, held_until: &mut [SimTime]) {
         let mut bounds = Vec::new();
         for (write, index) in recording.operations.iter().zip(0..).filter(|(write, _)| !write.part) {
-            let Some(&first) = write.made.first() else { continue };
+            let Some(&first_version) = write.made.first() else { continue };
             let settled = self.settled.get(&index).copied();
-            bounds.push((write.key, settled.unwrap_or(u32::MAX), until[first as usize]));
-            bounds.extend(self.discarded.get(&index).map(|at| (write.key, settled.unwrap_or(*at), SimTime::MAX)));
+            bounds.push((write.key, settled.unwrap_or(u32::MAX), held_until[first_version as usize]));
+            bounds.extend(self.discarded.get(&index).map(|time| (write.key, settled.unwrap_or(*time), SimTime::MAX)));
         }
         crate::kernel::sort::ascending(&mut bounds);
-        for at in (1..bounds.len()).rev() {
-            if bounds[at - 1].0 == bounds[at].0 {
-                bounds[at - 1].2 = bounds[at - 1].2.max(bounds[at].2);
+        for index in (1..bounds.len()).rev() {
+            if bounds[index - 1].0 == bounds[index].0 {
+                bounds[index - 1].2 = bounds[index - 1].2.max(bounds[index].2);
             }
         }
-        for (made, until) in recording.versions.iter().zip(until) {
-            let began = (made.key, made.operation.unwrap_or(0));
+        for (created, held_until) in recording.versions.iter().zip(held_until) {
+            let began = (created.key, created.operation.unwrap_or(0));
             let next = bounds.get(bounds.partition_point(|(key, bound, _)| (*key, *bound) <= began));
-            *until = next.filter(|(key, ..)| *key == made.key).map_or(*until, |(.., last)| *last.max(until));
+            *held_until =
+                next.filter(|(key, ..)| *key == created.key).map_or(*held_until, |(.., last)| *last.max(held_until));
         }
     }
 }

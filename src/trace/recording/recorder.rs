@@ -1,4 +1,4 @@
-//! The observer that makes a [`Recording`].
+//! The observer that builds a [`Recording`].
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -40,7 +40,7 @@ type At = (SimTime, NodeId);
 pub(crate) struct Recorder<'a> {
     config: &'a RunConfig,
     recording: Recording,
-    /// Indices of operations, by id and whether it is the whole of an update.
+    /// The index of each operation, keyed by its ID and by whether it is an update, which shares its ID with its get.
     operations: Map<(OpId, bool), u32>,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
@@ -57,23 +57,23 @@ pub(crate) struct Recorder<'a> {
     placement: Option<Rc<Placement>>,
     /// The index of each key's latest preference list.
     lists: Vec<u32>,
-    /// The owner for whom the next batch of hints that a node sends is meant.
+    /// The intended owner of the next batch of hints that a node sends.
     hints_of: Option<NodeId>,
     /// The indices of requests to replicas, by operation, sender and receiver. Storage may delay the response to a
     /// request.
     asked: Map<(OpId, NodeId, NodeId), u32>,
-    /// Stale reads and what they missed.
+    /// The index and verdict of each stale read.
     stale: Vec<(u32, ReadVerdict)>,
     overwrites: Overwrites,
     stranded: Stranded,
-    /// Whether to leave out what only diagrams, pages and exports show.
+    /// Whether to omit data that only diagrams, pages and exports need.
     pub(super) is_for_finds: bool,
-    /// The keys whose events reach this recorder, unless all do.
+    /// The keys whose events reach this recorder, or `None` for all keys.
     pub(super) watched_keys: Option<Vec<KeyId>>,
 }
 
 impl<'a> Recorder<'a> {
-    /// Makes a recorder for a run that has not begun.
+    /// Creates a recorder for a run that has not started.
     pub fn new(config: &'a RunConfig) -> Recorder<'a> {
         Recorder {
             config,
@@ -97,7 +97,7 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    /// Returns the recording of a run that finished, or was cut short, at `end`.
+    /// Returns the recording of a run that finished, or was stopped early, at `end`.
     pub fn finish(mut self, end: SimTime) -> Recording {
         self.recording.end = end;
         for span in &mut self.recording.spans {
@@ -126,16 +126,17 @@ impl<'a> Recorder<'a> {
     }
 
     fn operation(&mut self, op: OpId) -> Option<&mut Operation> {
-        let at = *self.operations.get(&(op, false))?;
-        Some(&mut self.recording.operations[at as usize])
+        let index = *self.operations.get(&(op, false))?;
+        Some(&mut self.recording.operations[index as usize])
     }
 
-    fn on_started(&mut self, now: SimTime, started: Started, intended: SimTime) {
+    fn on_started(&mut self, now: SimTime, started: Started, intended_at: SimTime) {
         let Started { op, kind, part, group, session, key } = started;
         let step = match self.next_step.remove(&session) {
-            None if part => {
-                self.operations.get(&(parent_op(op), true)).and_then(|at| self.recording.operations[*at as usize].step)
-            }
+            None if part => self
+                .operations
+                .get(&(parent_op(op), true))
+                .and_then(|index| self.recording.operations[*index as usize].step),
             step => step,
         };
         let is_update = kind == OpKind::Update;
@@ -148,7 +149,7 @@ impl<'a> Recorder<'a> {
             kind,
             key,
             part,
-            intended,
+            intended: intended_at,
             begins: now,
             ends: None,
             outcome: None,
@@ -166,8 +167,8 @@ impl<'a> Recorder<'a> {
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
         let is_update = finished.kind == OpKind::Update;
         let op = if is_update { parent_op(finished.op) } else { finished.op };
-        let Some(&at) = self.operations.get(&(op, is_update)) else { return };
-        let operation = &mut self.recording.operations[at as usize];
+        let Some(&index) = self.operations.get(&(op, is_update)) else { return };
+        let operation = &mut self.recording.operations[index as usize];
         operation.ends = Some(now);
         operation.outcome = Some(finished.outcome);
         operation.read = finished.read.clone();
@@ -175,7 +176,7 @@ impl<'a> Recorder<'a> {
         if let Some(verdict) = finished.verdict.filter(|verdict| verdict.is_stale()) {
             operation.missed = verdict.missed;
             operation.missed_for = verdict.age(finished.sent_at);
-            self.stale.push((at, *verdict));
+            self.stale.push((index, *verdict));
         }
         if !is_update && let Some(written) = finished.written {
             self.on_acked(now, written);
@@ -209,8 +210,8 @@ impl<'a> Recorder<'a> {
         });
     }
 
-    /// Looks up what a node stores of a key now.
-    fn poll_key(&mut self, (at, node): At, key: KeyId, by: Option<AppliedBy>, nodes: Inspector<'_>) {
+    /// Records the versions of `key` that a node currently stores, if they have changed.
+    fn poll_key(&mut self, (now, node): At, key: KeyId, applied_by: Option<AppliedBy>, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(node) else { return };
         let versions = state.versions(key);
         let before = self.held.get(&(node, key)).map(|last| &self.recording.stored[*last as usize].versions);
@@ -220,25 +221,28 @@ impl<'a> Recorder<'a> {
             return;
         }
         self.held.insert((node, key), self.recording.stored.len() as u32);
-        self.recording.stored.push(Stored { at, node, key, versions: Siblings::from(versions), by });
+        self.recording.stored.push(Stored { at: now, node, key, versions: Siblings::from(versions), by: applied_by });
     }
 
-    /// Reads a node's hints for one key or for all keys. Hints that have disappeared are recorded as ended by `how`.
-    fn poll_hints(&mut self, (now, holder): At, key: Option<KeyId>, how: HintEnd, nodes: Inspector<'_>) {
+    /// Reads a node's hints for one key or for all keys. Hints that have disappeared are recorded as ended by `reason`.
+    fn poll_hints(&mut self, (now, holder): At, key: Option<KeyId>, reason: HintEnd, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(holder) else { return };
         let first = HintKey { owner: NodeId(0), key: KeyId(0), seq: 0 };
         let last = HintKey { owner: NodeId(u32::MAX), key: KeyId(u32::MAX), seq: u64::MAX };
         let known =
             self.hints.range((holder, key.unwrap_or(first.key), first)..=(holder, key.unwrap_or(last.key), last));
-        let gone: Vec<HintKey> = known.map(|((.., at), _)| *at).filter(|at| state.hints().get(*at).is_none()).collect();
-        for at in gone {
-            if let Some(index) = self.hints.remove(&(holder, at.key, at)) {
-                self.recording.hints[index as usize].ends = Some((now, how));
+        let removed: Vec<HintKey> = known
+            .map(|((.., hint_key), _)| *hint_key)
+            .filter(|hint_key| state.hints().get(*hint_key).is_none())
+            .collect();
+        for hint_key in removed {
+            if let Some(index) = self.hints.remove(&(holder, hint_key.key, hint_key)) {
+                self.recording.hints[index as usize].ends = Some((now, reason));
             }
         }
-        for (at, hint) in key.into_iter().flat_map(|key| state.hints().iter_key(key)) {
-            self.hints.entry((holder, at.key, *at)).or_insert_with(|| {
-                let HintKey { owner, key, .. } = *at;
+        for (hint_key, hint) in key.into_iter().flat_map(|key| state.hints().iter_key(key)) {
+            self.hints.entry((holder, hint_key.key, *hint_key)).or_insert_with(|| {
+                let HintKey { owner, key, .. } = *hint_key;
                 self.recording.hints.push(Hint {
                     at: now,
                     holder,
@@ -252,7 +256,7 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    /// Reads which peers a node suspects.
+    /// Reads which peers a node suspects, and opens or closes suspicion spans accordingly.
     fn poll_suspects(&mut self, (now, node): At, nodes: Inspector<'_>) {
         let Some(state) = nodes.get(node) else { return };
         let suspects: Vec<NodeId> = state.suspects().collect();
@@ -318,17 +322,18 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn begin(&mut self, now: SimTime, what: SpanKind) -> u32 {
-        self.recording.spans.push(StateSpan { from: now, to: SimTime::MAX, has_ended: false, what });
+    /// Opens a span and returns its index.
+    fn begin(&mut self, now: SimTime, kind: SpanKind) -> u32 {
+        self.recording.spans.push(StateSpan { from: now, to: SimTime::MAX, has_ended: false, what: kind });
         self.recording.spans.len() as u32 - 1
     }
 
-    fn on_fault(&mut self, now: SimTime, step: u32, begins: bool) {
-        if begins {
+    fn on_fault(&mut self, now: SimTime, step: u32, is_start: bool) {
+        if is_start {
             let index = self.begin(now, SpanKind::Fault(step));
             self.faults.push((step, index));
-        } else if let Some(place) = self.faults.iter().position(|(open, _)| *open == step) {
-            let (_, index) = self.faults.remove(place);
+        } else if let Some(position) = self.faults.iter().position(|(open_step, _)| *open_step == step) {
+            let (_, index) = self.faults.remove(position);
             self.recording.spans[index as usize].to = now;
         }
     }
@@ -342,8 +347,8 @@ impl<'a> Recorder<'a> {
             }
             self.recording.spans[index as usize].to = now;
         }
-        let what = if crashed { SpanKind::Crashed(node, None) } else { SpanKind::Paused(node) };
-        let index = self.begin(now, what);
+        let kind = if crashed { SpanKind::Crashed(node, None) } else { SpanKind::Paused(node) };
+        let index = self.begin(now, kind);
         self.down.insert(node, index);
     }
 
@@ -353,8 +358,8 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    fn on_data_lost(&mut self, at: At, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
-        let (_, node) = at;
+    fn on_data_lost(&mut self, site: At, crash: Option<crate::protocol::disk::DiskFate>, nodes: Inspector<'_>) {
+        let (_, node) = site;
         if let Some(index) = self.down.get(&node)
             && let SpanKind::Crashed(_, fate) = &mut self.recording.spans[*index as usize].what
         {
@@ -363,49 +368,49 @@ impl<'a> Recorder<'a> {
         let keys: Vec<KeyId> =
             self.held.range((node, KeyId(0))..=(node, KeyId(u32::MAX))).map(|((_, key), _)| *key).collect();
         for key in keys {
-            self.poll_key(at, key, None, nodes);
+            self.poll_key(site, key, None, nodes);
         }
-        self.poll_hints(at, None, HintEnd::Lost, nodes);
-        self.poll_suspects(at, nodes);
+        self.poll_hints(site, None, HintEnd::Lost, nodes);
+        self.poll_suspects(site, nodes);
     }
 
-    fn on_node_event(&mut self, at: At, note: &NodeEvent, nodes: Inspector<'_>) {
-        match note {
+    fn on_node_event(&mut self, site: At, event: &NodeEvent, nodes: Inspector<'_>) {
+        match event {
             NodeEvent::Applied { key, by, version } => {
-                if nodes.get(at.1).is_some_and(|node| node.versions(*key).is_empty()) {
+                if nodes.get(site.1).is_some_and(|node| node.versions(*key).is_empty()) {
                     self.overwrites.discard(&self.recording, version);
                 }
-                self.poll_key(at, *key, Some(*by), nodes);
+                self.poll_key(site, *key, Some(*by), nodes);
             }
             NodeEvent::Reaped { key } => {
-                let before = self.held.get(&(at.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
+                let before = self.held.get(&(site.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
                 for old in before.iter().flat_map(|held| held.iter()) {
                     self.overwrites.discard(&self.recording, old);
                 }
-                self.poll_key(at, *key, None, nodes);
+                self.poll_key(site, *key, None, nodes);
             }
-            NodeEvent::Removed { key } | NodeEvent::CleanedUp { key } => self.poll_key(at, *key, None, nodes),
-            NodeEvent::HintStored { key, .. } => self.poll_hints(at, Some(*key), HintEnd::Replaced, nodes),
-            NodeEvent::HintDelivered { key, .. } => self.poll_hints(at, Some(*key), HintEnd::Delivered, nodes),
+            NodeEvent::Removed { key } | NodeEvent::CleanedUp { key } => self.poll_key(site, *key, None, nodes),
+            NodeEvent::HintStored { key, .. } => self.poll_hints(site, Some(*key), HintEnd::Replaced, nodes),
+            NodeEvent::HintDelivered { key, .. } => self.poll_hints(site, Some(*key), HintEnd::Delivered, nodes),
             NodeEvent::HintDropped { key, expired: true, .. } => {
-                self.poll_hints(at, Some(*key), HintEnd::Expired, nodes);
+                self.poll_hints(site, Some(*key), HintEnd::Expired, nodes);
             }
             NodeEvent::HintDropped { owner, key, expired: false, version } => {
-                let (now, holder) = at;
+                let (now, holder) = site;
                 let ends = Some((now, HintEnd::Full));
                 let owner = *owner;
                 let key = *key;
                 let version = version.clone();
                 self.recording.hints.push(Hint { at: now, holder, owner, key, version, ends });
             }
-            NodeEvent::Waited { waited } => self.recording.waits.push((at.0, at.1, *waited)),
+            NodeEvent::Waited { waited } => self.recording.waits.push((site.0, site.1, *waited)),
             NodeEvent::HintsSent { owner, .. } => self.hints_of = Some(*owner),
             NodeEvent::Suspected { .. } | NodeEvent::NotYetHeard { .. } | NodeEvent::Trusted { .. } => {
-                self.poll_suspects(at, nodes)
+                self.poll_suspects(site, nodes)
             }
             NodeEvent::Coordinated { op, key, version, context } => {
-                self.poll_lists(at.0, self.lists.len(), nodes);
-                self.on_made(at.0, (*op, *key), version, context);
+                self.poll_lists(site.0, self.lists.len(), nodes);
+                self.on_made(site.0, (*op, *key), version, context);
             }
             NodeEvent::Counted { op, from, .. } => {
                 if let Some(operation) = self.operation(*op) {
@@ -421,8 +426,8 @@ impl<'a> Recorder<'a> {
         assert!(number as usize == self.recording.messages.len(), "the run numbers its messages from 0");
         let operation = self.operations.get(&(op, false)).copied();
         let keys = keys_of(message);
-        let key = keys.first().copied().or(operation.map(|at| self.recording.operations[at as usize].key));
-        let (carries, further) = contents(message, key);
+        let key = keys.first().copied().or(operation.map(|index| self.recording.operations[index as usize].key));
+        let (payload, extra_entries) = contents(message, key);
         let recorded = Message {
             sent: now,
             arrives: now,
@@ -437,8 +442,8 @@ impl<'a> Recorder<'a> {
                 Sent::GetReply { outcome, .. } | Sent::PutReply { outcome, .. } => Some(*outcome),
                 _ => None,
             },
-            carries,
-            further,
+            carries: payload,
+            further: extra_entries,
             listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
             summary: match message {
                 Sent::Exchange(step) if key.is_none() => {
@@ -456,11 +461,13 @@ impl<'a> Recorder<'a> {
                 let copy = Message { arrives: second, ..recorded.clone() };
                 self.recording.messages.extend([Message { arrives: first, ..recorded }, copy]);
             }
-            MessageFate::Lost(why) => self.recording.messages.push(Message { end: MessageEnd::Lost(why), ..recorded }),
+            MessageFate::Lost(reason) => {
+                self.recording.messages.push(Message { end: MessageEnd::Lost(reason), ..recorded })
+            }
         }
     }
 
-    /// The owner that a message stores a hint for, or hands one over to.
+    /// Returns the intended owner if the message stores or delivers a hint.
     fn hint_for(&mut self, header: Header, message: &Sent) -> Option<NodeId> {
         match message {
             Sent::Write { owner, .. } | Sent::Repair { owner, .. } => {
@@ -472,35 +479,35 @@ impl<'a> Recorder<'a> {
         }
     }
 
-    /// The index of the message that triggered the sending of this message.
+    /// Returns the index of the message that triggered this message.
     fn cause(&mut self, header: Header, handled: Option<u32>) -> Option<u32> {
         let Header { from, to, op, leg, .. } = header;
         if matches!(leg, Leg::WriteAck | Leg::ReadResponse)
             && let (Some(from), Some(to)) = (from.as_node(), to.as_node())
         {
-            let asked = self.asked.remove(&(op, to, from));
-            return handled.or(asked);
+            let request = self.asked.remove(&(op, to, from));
+            return handled.or(request);
         }
         // A client may begin its next operation as soon as a response arrives, but that response is not the cause.
-        let is_own_request = |cause: &Message| {
+        let starts_new_operation = |cause: &Message| {
             leg == Leg::ClientRequest
                 && cause
                     .operation
-                    .is_none_or(|of| parent_op(self.recording.operations[of as usize].id) != parent_op(op))
+                    .is_none_or(|index| parent_op(self.recording.operations[index as usize].id) != parent_op(op))
         };
-        handled.filter(|cause| !is_own_request(&self.recording.messages[*cause as usize]))
+        handled.filter(|cause| !starts_new_operation(&self.recording.messages[*cause as usize]))
     }
 
-    fn on_arrived(&mut self, now: SimTime, header: Header, end: Reception) {
+    fn on_arrived(&mut self, now: SimTime, header: Header, reception: Reception) {
         let Header { from, to, op, leg, number, .. } = header;
         let message = &mut self.recording.messages[number as usize];
         // A stalled connection may have delayed the arrival. A message that waited at a paused node keeps its earlier
         // arrival time.
-        if end != Reception::Stopped && !matches!(message.end, MessageEnd::Arrived(_)) {
+        if reception != Reception::Stopped && !matches!(message.end, MessageEnd::Arrived(_)) {
             message.arrives = now;
         }
-        message.end = MessageEnd::Arrived(end);
-        if end != Reception::Taken {
+        message.end = MessageEnd::Arrived(reception);
+        if reception != Reception::Taken {
             return;
         }
         match (leg, from.as_node(), to.as_node()) {
@@ -517,7 +524,7 @@ impl<'a> Recorder<'a> {
     }
 }
 
-/// An operation that begins.
+/// The attributes of an operation that has just started.
 struct Started {
     op: OpId,
     kind: OpKind,
@@ -527,7 +534,7 @@ struct Started {
     key: KeyId,
 }
 
-/// Why a message lists keys without their versions, if it does.
+/// Returns why a message lists keys without their versions, or `None` if it does not.
 fn purpose(message: &Sent) -> Option<Purpose> {
     match message {
         Sent::Exchange(exchange) => match **exchange {
@@ -560,7 +567,7 @@ fn role(message: &Sent) -> Option<Role> {
     }
 }
 
-/// The versions of a key that a message carries, and those of the other keys of a batch.
+/// Returns the versions of `key` that a message carries, and the remaining entries if it is a batch.
 fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
     match message {
         Sent::GetReply { siblings, .. } | Sent::ReadReply { siblings: Some(siblings), .. } => (siblings.clone(), None),
@@ -572,11 +579,11 @@ fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
         Sent::Relay(relay) => (Siblings::one(relay.version.clone()), None),
         Sent::Hints { hints, .. } | Sent::HintsOffer { hints, .. } => {
             // Each sibling of a key is a separate hint.
-            let (of_key, further): (Vec<_>, Vec<_>) = hints.iter().partition(|(of, _)| Some(*of) == key);
-            let versions: Vec<Version> = of_key.into_iter().map(|(_, version)| version.clone()).collect();
-            let further = further.into_iter().map(|(key, version)| (*key, Siblings::one(version.clone())));
-            let further: Box<[_]> = further.collect();
-            (Siblings::from(&versions[..]), (!further.is_empty()).then_some(further))
+            let (matching, rest): (Vec<_>, Vec<_>) = hints.iter().partition(|(hint_key, _)| Some(*hint_key) == key);
+            let versions: Vec<Version> = matching.into_iter().map(|(_, version)| version.clone()).collect();
+            let rest = rest.into_iter().map(|(key, version)| (*key, Siblings::one(version.clone())));
+            let rest: Box<[_]> = rest.collect();
+            (Siblings::from(&versions[..]), (!rest.is_empty()).then_some(rest))
         }
         Sent::Exchange(exchange) => match &**exchange {
             ExchangeMessage::Keys { items, .. } => split_batch(items),
@@ -596,7 +603,7 @@ fn split_batch(items: &[(KeyId, Siblings)]) -> (Siblings, Option<Batch>) {
     match items {
         [] => (Siblings::new(), None),
         [(_, versions)] => (versions.clone(), None),
-        [(_, versions), further @ ..] => (versions.clone(), Some(further.into())),
+        [(_, versions), rest @ ..] => (versions.clone(), Some(rest.into())),
     }
 }
 
@@ -619,8 +626,9 @@ impl Observer for Recorder<'_> {
             Observation::FirstValue { key, version } => {
                 let version = version.clone();
                 let parents = SmallVec::new();
-                let first = CreatedVersion { at: now, key, version, operation: None, parents, acked: None, lost: None };
-                self.recording.add_version(first);
+                let initial =
+                    CreatedVersion { at: now, key, version, operation: None, parents, acked: None, lost: None };
+                self.recording.add_version(initial);
             }
             Observation::Started { op, kind, group, session, key, intended_at, part, .. } => {
                 self.on_started(now, Started { op, kind, part, group, session, key }, intended_at);
@@ -629,10 +637,10 @@ impl Observer for Recorder<'_> {
                 self.recording.restarts.insert(get, self.recording.whole(put));
             }
             Observation::Finished(finished) => self.on_finished(now, finished),
-            Observation::Node { node, note, nodes } => self.on_node_event((now, node), note, nodes),
+            Observation::Node { node, note: event, nodes } => self.on_node_event((now, node), event, nodes),
             Observation::Placed { placement, nodes } => self.on_placed(now, placement, nodes),
             Observation::Sent { header, message, fate, cause } => self.on_sent(now, header, message, fate, cause),
-            Observation::Arrived { header, end, .. } => self.on_arrived(now, header, end),
+            Observation::Arrived { header, end: reception, .. } => self.on_arrived(now, header, reception),
             Observation::StepBegins { step } => {
                 self.recording.steps.push((now, step));
                 if let crate::cluster::config::Action::Operation(operation) = &self.config.steps[step as usize].action {

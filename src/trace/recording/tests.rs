@@ -1,4 +1,4 @@
-//! Tests that the state which a recording gives for a moment equals the state of the nodes at that moment.
+//! Checks that the state reconstructed from a recording matches the actual state of the nodes at the same instant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use crate::scenario::load;
 use crate::scenario::source::Disk;
 use crate::scenario::swarm;
 
-/// What all nodes hold at one time: versions by key, hints by owner and key, suspects.
+/// The stored versions, hints and suspicions of all nodes at one instant.
 #[derive(PartialEq, Debug, Default)]
 struct Snapshot {
     stored: BTreeMap<(NodeId, KeyId), BTreeSet<u64>>,
@@ -29,27 +29,32 @@ impl Snapshot {
             for key in node.table().keys_sorted() {
                 snapshot.stored.insert((node.id(), key), names(node.versions(key)));
             }
-            let hint = |version: &Version| version.write().0 ^ version.hash();
-            let hints = node.hints().iter().map(|(at, kept)| (node.id(), at.owner, at.key, hint(&kept.version)));
+            let fingerprint = |version: &Version| version.write().0 ^ version.hash();
+            let hints = node
+                .hints()
+                .iter()
+                .map(|(hint_key, stored)| (node.id(), hint_key.owner, hint_key.key, fingerprint(&stored.version)));
             snapshot.hints.extend(hints);
             snapshot.suspicions.extend(node.suspects().map(|peer| (node.id(), peer)));
         }
         snapshot
     }
 
-    fn of_recording(recording: &Recording, at: SimTime) -> Snapshot {
+    fn of_recording(recording: &Recording, time: SimTime) -> Snapshot {
         let mut snapshot = Snapshot::default();
-        for stored in recording.stored.iter().take_while(|stored| stored.at <= at) {
+        for stored in recording.stored.iter().take_while(|stored| stored.at <= time) {
             if stored.versions.is_empty() {
                 _ = snapshot.stored.remove(&(stored.node, stored.key))
             } else {
                 _ = snapshot.stored.insert((stored.node, stored.key), names(&stored.versions))
             }
         }
-        for hint in recording.hints.iter().filter(|hint| hint.at <= at && hint.ends.is_none_or(|(end, _)| end > at)) {
+        for hint in recording.hints.iter().filter(|hint| hint.at <= time && hint.ends.is_none_or(|(end, _)| end > time))
+        {
             snapshot.hints.insert((hint.holder, hint.owner, hint.key, hint.version.write().0 ^ hint.version.hash()));
         }
-        for span in recording.spans.iter().filter(|span| span.from <= at && (span.to > at || span.to == recording.end))
+        for span in
+            recording.spans.iter().filter(|span| span.from <= time && (span.to > time || span.to == recording.end))
         {
             if let SpanKind::Suspects(node, peer) = span.what {
                 snapshot.suspicions.insert((node, peer));
@@ -59,24 +64,25 @@ impl Snapshot {
     }
 }
 
-/// Simulates a run and stops `count` times to look at the nodes, after all events of an instant.
+/// Records a run and takes up to `count` snapshots of the nodes, each after all events of its instant. Also returns the
+/// checker's count of lost writes.
 fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(SimTime, Snapshot)>, u64) {
     let events = crate::cluster::run(config, &mut []).events;
     let mut recorder = Recorder::new(config);
     let mut judge = Judge::new(config, Wants::default());
-    let mut worst_buckets = Vec::new();
+    let mut snapshots = Vec::new();
     let end = {
         let mut observers: [&mut dyn Observer; 2] = [&mut recorder, &mut judge];
         let mut simulation = Simulation::new(config, &mut observers);
         let mut pending: Option<(SimTime, Snapshot)> = None;
         while simulation.step() {
-            if let Some((at, snapshot)) = pending.take() {
-                if at == simulation.now() {
-                    pending = Some((at, Snapshot::of_nodes(&simulation)))
+            if let Some((time, snapshot)) = pending.take() {
+                if time == simulation.now() {
+                    pending = Some((time, Snapshot::of_nodes(&simulation)))
                 } else {
-                    worst_buckets.push((at, snapshot))
+                    snapshots.push((time, snapshot))
                 }
-            } else if simulation.events() * count / events > worst_buckets.len() as u64 {
+            } else if simulation.events() * count / events > snapshots.len() as u64 {
                 pending = Some((simulation.now(), Snapshot::of_nodes(&simulation)));
             }
         }
@@ -84,17 +90,17 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
     };
     let (_, judged) = judge.finish();
     assert_eq!(end.events, events, "who watches changes nothing");
-    (recorder.finish(end.ended_at), worst_buckets, judged.lost.iter().sum())
+    (recorder.finish(end.ended_at), snapshots, judged.lost.iter().sum())
 }
 
-/// The seeds of random clusters with crashes, joins and siblings. The named scenarios and settings below add rare
-/// cases: hints that expire or overflow, removed tombstones, lost buffers, and a node that leaves.
+/// Seeds that generate clusters with crashes, joins and siblings. The scenarios and settings below add rare cases:
+/// hints that expire or overflow, removed tombstones, lost buffers, and a node that leaves.
 const DRAWN: [u64; 5] = [3, 4, 28, 33, 45];
 const SCENARIOS: [(&str, usize); 5] =
     [("hint-limits", 1), ("hint-limits", 2), ("tombstone-forgotten", 0), ("buffer-lost", 0), ("hints-of-a-leaver", 0)];
 
 fn runs() -> impl Iterator<Item = (String, RunConfig)> {
-    let drawn = DRAWN.into_iter().map(|seed| {
+    let generated = DRAWN.into_iter().map(|seed| {
         let (loaded, _) = swarm::load(&swarm::built_in(), &[], Some(seed)).expect("the profile is right");
         (format!("seed {seed}"), loaded, 0, seed)
     });
@@ -103,7 +109,7 @@ fn runs() -> impl Iterator<Item = (String, RunConfig)> {
         let loaded = load(&Disk::open(&file).expect("the file is there"), &[]).expect("the scenario is right");
         (format!("{name}, setting {setting}"), loaded, setting, 1)
     });
-    drawn.chain(files).map(|(name, loaded, setting, seed)| {
+    generated.chain(files).map(|(name, loaded, setting, seed)| {
         let built = run_config(&loaded.settings[setting].spec, seed, &loaded.files);
         (name, built.expect("it makes a run").config)
     })
@@ -115,14 +121,14 @@ fn a_snapshot_is_what_the_nodes_held() {
     let (mut checked, mut with_siblings, mut lost_writes) = (0, 0, 0);
     let mut seen = BTreeSet::new();
     for (name, config) in runs() {
-        let (recording, worst_buckets, lost) = record_with_snapshots(&config, 40);
-        for (at, of_nodes) in &worst_buckets {
-            let recorded = Snapshot::of_recording(&recording, *at);
-            assert!(recorded == *of_nodes, "{name} at {at}: recorded {recorded:#?}, nodes {of_nodes:#?}");
-            with_siblings += of_nodes.stored.values().filter(|versions| versions.len() > 1).count();
+        let (recording, snapshots, lost) = record_with_snapshots(&config, 40);
+        for (time, actual) in &snapshots {
+            let recorded = Snapshot::of_recording(&recording, *time);
+            assert!(recorded == *actual, "{name} at {time}: recorded {recorded:#?}, nodes {actual:#?}");
+            with_siblings += actual.stored.values().filter(|versions| versions.len() > 1).count();
         }
-        checked += worst_buckets.len();
-        seen.extend(recording.hints.iter().filter_map(|hint| hint.ends).map(|(_, how)| format!("{how:?}")));
+        checked += snapshots.len();
+        seen.extend(recording.hints.iter().filter_map(|hint| hint.ends).map(|(_, reason)| format!("{reason:?}")));
         let fates = recording.spans.iter().filter_map(|span| match span.what {
             SpanKind::Crashed(_, fate) => fate,
             _ => None,
@@ -133,7 +139,7 @@ fn a_snapshot_is_what_the_nodes_held() {
         lost_writes += found;
     }
     assert!(checked > 320 && with_siblings > 0 && lost_writes > 0, "{checked} {with_siblings} {lost_writes}");
-    for what in ["Delivered", "Replaced", "Expired", "Full", "disk Kept", "disk Lost"] {
-        assert!(seen.contains(what), "no run has {what}: {seen:?}");
+    for case in ["Delivered", "Replaced", "Expired", "Full", "disk Kept", "disk Lost"] {
+        assert!(seen.contains(case), "no run has {case}: {seen:?}");
     }
 }

@@ -1,5 +1,5 @@
-//! The tokens of the ring during a run, and the positions of the keys. An equal-sized partition counts as a token at
-//! its end.
+//! Records token ownership over the course of a run, and the ring positions of keys. An equal-sized partition counts as
+//! a token at its end.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ pub struct Tokens {
     partitions: Option<Layout>,
     owners: Vec<Option<NodeId>>,
     pub changes: Vec<TokenChange>,
-    /// The position of each key.
+    /// The ring position of each key.
     pub keys: Vec<u128>,
 }
 
@@ -24,17 +24,17 @@ pub struct Tokens {
 pub struct TokenChange {
     pub at: SimTime,
     pub token: SegmentId,
-    /// `None` if no member has the token. All owners are `None` while they cannot all be derived from the preference
-    /// lists.
+    /// `None` if no member owns the token. As long as some owner cannot be derived from the preference lists, all
+    /// owners are `None`.
     pub owner: Option<NodeId>,
 }
 
 impl Tokens {
-    /// Returns `None` for placement by modulo, which has no circle.
+    /// Returns `None` for modulo placement, which has no tokens.
     pub fn new(config: &RunConfig) -> Option<Tokens> {
         let (layout, partitions) = match config.ring.kind {
             RingKind::Modulo => return None,
-            // Strategy 1 draws the same tokens.
+            // Dynamo's strategy 1 generates the same tokens.
             RingKind::RandomTokensOverPartitions { per_node, .. } => {
                 let kind = RingKind::RandomTokens { per_node };
                 let boundary = Boundary::AtOrAfter;
@@ -47,17 +47,18 @@ impl Tokens {
         Some(Tokens { layout, partitions, owners, changes: Vec::new(), keys: Vec::new() })
     }
 
-    /// The positions of the tokens of all nodes, members or not.
+    /// Returns the token positions of all nodes, including non-members.
     pub fn positions(&self) -> impl Iterator<Item = u128> {
         (0..self.layout.segments()).map(|token| self.layout.segment_bounds(SegmentId(token)).end)
     }
 
-    /// The token at which the walk for a key at this position begins.
+    /// Returns the token at which the ring walk starts for a key at `position`.
     pub fn first_for(&self, position: u128) -> SegmentId {
         let end = |partitions: &Layout| partitions.segment_bounds(partitions.segment_of(position)).end;
         self.layout.segment_of(self.partitions.as_ref().map_or(position, end))
     }
 
+    /// Records the ownership changes that a new ring introduces.
     pub(super) fn on_ring(&mut self, at: SimTime, ring: &Ring) {
         let owners = self.owners_in(ring).unwrap_or_else(|| vec![None; self.owners.len()]);
         let changed = (0..).map(SegmentId).zip(&owners).filter(|(token, owner)| self.owners[token.index()] != **owner);
@@ -75,8 +76,8 @@ impl Tokens {
     }
 }
 
-/// The owner of each token, which is the first node in the preference list of the token's range. Returns `None` if an
-/// owner is first in no list, as happens when the owner's region keeps no replicas.
+/// Returns the owner of each token, which is the first node in the preference list of the token's range. Returns `None`
+/// if an owner is first in no list, as happens when the owner's region keeps no replicas.
 fn primaries(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
     let mut owners = vec![None; ring.segments() as usize];
     for &end in ring.range_ends() {

@@ -1,5 +1,5 @@
-//! The frequency, length and severity of faults that a seed draws around their defaults, for the fields of `chaos` that
-//! the user leaves unset.
+//! Samples the frequency, length and severity of faults around their defaults, for the fields of `chaos` that the user
+//! leaves unset.
 
 use super::Swarm;
 use super::draws::Draws;
@@ -8,13 +8,13 @@ use crate::scenario::decode::Decode;
 use crate::scenario::json::Node;
 use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, Fraction, Mechanism, ShapeWeights};
 
-/// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
-/// crashes alone would pass a store that never flushes.
+/// Disk weights that make half of the crashes power failures. A process crash loses no write that has reached the
+/// operating system, so a store that never flushes would pass a check with only such crashes.
 pub(crate) const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
-/// The drawn value of one field. It can be written into a file, or set in a scenario that is decoded already.
+/// The sampled value of one `chaos` field. It can be written into a file or applied to an already decoded scenario.
 pub(super) enum Drawn {
-    /// With the name of its class.
+    /// The interval between faults of the named class.
     Every(&'static str, DistSpec<Span>),
     For(&'static str, DistSpec<Span>),
     Disks,
@@ -27,42 +27,43 @@ pub(super) enum Drawn {
 }
 
 impl Swarm<'_> {
-    /// `draws` has what the built-in profile has drawn before.
-    pub(super) fn draw_chaos(&self, draws: &Draws, chaos: &Chaos) -> Vec<Drawn> {
+    /// Samples the unset fields of `chaos`. `sampler` holds the values that the built-in profile has already sampled.
+    pub(super) fn draw_chaos(&self, sampler: &Draws, chaos: &Chaos) -> Vec<Drawn> {
         // If the run is too short for the default rates, its faults come sooner and are shorter.
-        let chaos_for = draws.chaos_for.as_ms();
-        let every = (chaos_for / 3.0).min(10_000.0);
-        let lasts = (chaos_for / 10.0).min(3_000.0);
-        let percent = |field, least, most| Fraction(draws.between(field, least, most) as f64 / 100.0);
-        let mut all = Vec::new();
+        let chaos_ms = sampler.chaos_for.as_ms();
+        let mean_interval = (chaos_ms / 3.0).min(10_000.0);
+        let mean_length = (chaos_ms / 10.0).min(3_000.0);
+        let percent = |field, min, max| Fraction(sampler.between(field, min, max) as f64 / 100.0);
+        let mut values = Vec::new();
         for (class, is_on) in classes(chaos) {
-            if !draws.get::<Mechanism<Node>>(&format!("chaos.{class}")).map_or(is_on, |drawn| drawn != Mechanism::Off) {
+            if !sampler.get::<Mechanism<Node>>(&format!("chaos.{class}")).map_or(is_on, |value| value != Mechanism::Off)
+            {
                 continue;
             }
-            all.push(Drawn::Every(class, draws.around(&format!("{class}.every"), every)));
+            values.push(Drawn::Every(class, sampler.around(&format!("{class}.every"), mean_interval)));
             if !matches!(class, "wipe" | "join" | "leave") {
-                all.push(Drawn::For(class, draws.around(&format!("{class}.for"), lasts)));
+                values.push(Drawn::For(class, sampler.around(&format!("{class}.for"), mean_length)));
             }
             match class {
-                "crash" if self.draws_disks() => all.push(Drawn::Disks),
-                "slow" => all.extend([
-                    Drawn::SlowStorage(draws.between("slow.storage", 2, 30)),
-                    Drawn::SlowNetwork(draws.between("slow.network", 2, 30)),
+                "crash" if self.draws_disks() => values.push(Drawn::Disks),
+                "slow" => values.extend([
+                    Drawn::SlowStorage(sampler.between("slow.storage", 2, 30)),
+                    Drawn::SlowNetwork(sampler.between("slow.network", 2, 30)),
                 ]),
-                "link" => all.extend([
+                "link" => values.extend([
                     Drawn::Loss(percent("link.loss", 1, 30)),
                     Drawn::Duplicate(percent("link.duplicate", 0, 10)),
                 ]),
-                "cut" => all.push(Drawn::Shapes(shapes(draws))),
+                "cut" => values.push(Drawn::Shapes(shapes(sampler))),
                 _ => {}
             }
         }
-        all.push(Drawn::DownAtOnce(draws.between("down_at_once", 1, 2)));
-        all.retain(|drawn| {
-            let path = drawn.path();
-            !draws.drawn.iter().any(|(earlier, _)| *earlier == path) && !self.is_set(&path) && !self.draft.says(&path)
+        values.push(Drawn::DownAtOnce(sampler.between("down_at_once", 1, 2)));
+        values.retain(|value| {
+            let path = value.path();
+            !sampler.drawn.iter().any(|(earlier, _)| *earlier == path) && !self.is_set(&path) && !self.draft.says(&path)
         });
-        all
+        values
     }
 }
 
@@ -86,7 +87,7 @@ impl Drawn {
             Drawn::Every(_, time) | Drawn::For(_, time) => time.encode_node(),
             Drawn::Disks => CRASHES.encode_node(),
             Drawn::SlowStorage(number) | Drawn::SlowNetwork(number) | Drawn::DownAtOnce(number) => number.encode_node(),
-            Drawn::Loss(share) | Drawn::Duplicate(share) => share.encode_node(),
+            Drawn::Loss(fraction) | Drawn::Duplicate(fraction) => fraction.encode_node(),
             Drawn::Shapes(weights) => weights.encode_node(),
         }
     }
@@ -112,15 +113,15 @@ impl Drawn {
             Drawn::Disks => set!(crash.disk = CRASHES),
             Drawn::SlowStorage(factor) => set!(slow.storage = *factor as f64),
             Drawn::SlowNetwork(factor) => set!(slow.network = *factor as f64),
-            Drawn::Loss(share) => set!(link.loss = *share),
-            Drawn::Duplicate(share) => set!(link.duplicate = *share),
+            Drawn::Loss(fraction) => set!(link.loss = *fraction),
+            Drawn::Duplicate(fraction) => set!(link.duplicate = *fraction),
             Drawn::Shapes(weights) => set!(cut.shapes = weights.clone()),
             Drawn::DownAtOnce(nodes) => chaos.down_at_once = *nodes as u32,
         }
     }
 }
 
-/// The classes of faults, and whether a scenario has them.
+/// Returns each fault class and whether the scenario enables it.
 fn classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
     [
         ("crash", chaos.crash.as_on().is_some()),
@@ -135,11 +136,11 @@ fn classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
     ]
 }
 
-/// Weights of the shapes of cuts, at least one of them above 0.
-fn shapes(draws: &Draws) -> ShapeWeights {
-    let weight = |shape: &str| [0.0, 1.0, 3.0][draws.stream(&format!("cut.{shape}")).below(3) as usize];
+/// Samples the weights of the partition shapes. At least one weight is positive.
+fn shapes(sampler: &Draws) -> ShapeWeights {
+    let weight = |shape: &str| [0.0, 1.0, 3.0][sampler.stream(&format!("cut.{shape}")).below(3) as usize];
     let [halves, isolate, one_way, bridge, majorities_ring] =
         ["halves", "isolate", "one_way", "bridge", "majorities_ring"].map(weight);
-    let is_none = halves + isolate + one_way + bridge + majorities_ring == 0.0;
-    ShapeWeights { halves: if is_none { 1.0 } else { halves }, isolate, one_way, bridge, majorities_ring }
+    let all_zero = halves + isolate + one_way + bridge + majorities_ring == 0.0;
+    ShapeWeights { halves: if all_zero { 1.0 } else { halves }, isolate, one_way, bridge, majorities_ring }
 }

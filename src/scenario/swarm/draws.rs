@@ -1,4 +1,4 @@
-//! The field values that one seed draws. Each field has its own random stream.
+//! Samples scenario field values for one seed. Each field has its own random stream.
 
 use crate::kernel::math::pow;
 use crate::kernel::rng::{Purpose, Stream};
@@ -8,65 +8,66 @@ use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::spec::{DistSpec, Exponential};
 
+/// Samples field values for one seed and collects them.
 pub(super) struct Draws {
     seed: u64,
-    /// The drawn paths and values, to be applied in this order like `--set` options.
+    /// The sampled paths and values, to be applied in this order like `--set` options.
     pub drawn: Vec<(String, Node)>,
-    /// The time in which faults may begin.
+    /// The length of the interval in which faults may start.
     pub chaos_for: Span,
 }
 
-/// An exponential distribution.
+/// Returns an exponential distribution with the given mean.
 pub(super) fn exponential(mean: Span) -> DistSpec<Span> {
     DistSpec::Exponential(Exponential { mean: Some(mean), rate: None })
 }
 
 impl Draws {
-    pub fn new(seed: u64, chaos_for: Span) -> Draws {
-        Draws { seed, drawn: Vec::new(), chaos_for }
+    pub fn new(seed: u64, chaos_duration: Span) -> Draws {
+        Draws { seed, drawn: Vec::new(), chaos_for: chaos_duration }
     }
 
-    /// The stream of a field.
+    /// Returns the random stream of a field, always from its start.
     pub fn stream(&self, field: &str) -> Stream {
         Stream::new(self.seed, Purpose::Swarm, xxhash_rust::xxh3::xxh3_64(field.as_bytes()))
     }
 
-    /// A whole number from `least` to `most`.
-    pub fn between(&self, field: &str, least: u64, most: u64) -> u64 {
-        least + self.stream(field).below(most - least + 1)
+    /// Samples an integer in `min..=max`.
+    pub fn between(&self, field: &str, min: u64, max: u64) -> u64 {
+        min + self.stream(field).below(max - min + 1)
     }
 
-    /// An exponential distribution whose mean is drawn from 0.3 to 3 times `mean_ms`.
+    /// Returns an exponential distribution whose mean is sampled between 0.3 and 3 times `mean_ms`.
     pub fn around(&self, field: &str, mean_ms: f64) -> DistSpec<Span> {
         let factor = 0.3 * pow(10.0, self.stream(field).unit());
         exponential(Span::from_ms((mean_ms * factor) as u64 + 1))
     }
 
-    /// One of these values, by weight.
+    /// Samples one of the weighted `choices`, without setting a path.
     pub fn choose<T: Clone>(&self, field: &str, choices: &[(u64, T)]) -> T {
-        let mut left = self.stream(field).below(choices.iter().map(|(weight, _)| weight).sum());
+        let mut remaining = self.stream(field).below(choices.iter().map(|(weight, _)| weight).sum());
         for (weight, value) in choices {
-            if left < *weight {
+            if remaining < *weight {
                 return value.clone();
             }
-            left -= weight;
+            remaining -= weight;
         }
         unreachable!("a draw is below the sum of the weights")
     }
 
-    /// The value that was drawn for a path.
+    /// Returns the value that was set for exactly this path.
     pub fn get<T: Decode>(&self, path: &str) -> Option<T> {
-        let (_, node) = self.drawn.iter().find(|(drawn, _)| drawn == path)?;
+        let (_, node) = self.drawn.iter().find(|(entry_path, _)| entry_path == path)?;
         T::decode(node, &mut Errors::default())
     }
 
-    /// Sets a path to this value, overriding any drawn value.
+    /// Sets a path to `value`, replacing any earlier value.
     pub fn put<T: Decode>(&mut self, path: &str, value: &T) {
-        self.drawn.retain(|(drawn, _)| drawn != path);
+        self.drawn.retain(|(entry_path, _)| entry_path != path);
         self.drawn.push((path.to_string(), value.encode_node()));
     }
 
-    /// Sets a path to one of these values, by weight, and returns it.
+    /// Samples one of the weighted `choices`, sets the path to it, and returns it.
     pub fn pick<T: Decode + Clone>(&mut self, path: &str, choices: &[(u64, T)]) -> T {
         let value = self.choose(path, choices);
         self.put(path, &value);

@@ -1,4 +1,4 @@
-//! The kinds of faults as an operator distinguishes them, and advice on how to add each to a check.
+//! Classifies faults as an operator would, and suggests how to add each kind to a check.
 
 use super::Swarm;
 use super::chaos::CRASHES;
@@ -29,8 +29,8 @@ impl FaultKind {
     pub const ALL: [FaultKind; 10] =
         [Crash, PowerFailure, Pause, Slow, Cut, Link, LostDisk, Skew, MembershipChange, DiskError];
 
-    /// The kind under which `check` counts and blames a fault, whether drawn or scripted. Every fault needs one.
-    /// `None` is for a change of the load, which `check` does not count as a fault.
+    /// Returns the kind under which `check` counts and blames a fault, whether random or scripted. Every fault needs
+    /// one. Returns `None` for a load change, which `check` does not count as a fault.
     pub fn of(fault: &Fault) -> Option<FaultKind> {
         Some(match fault {
             Fault::Crash { disk: DiskFate::Lost, .. } | Fault::Wipe { .. } => LostDisk,
@@ -46,12 +46,12 @@ impl FaultKind {
         })
     }
 
-    /// Whether this kind of fault can destroy data even while no client is active.
+    /// Returns whether this kind of fault can destroy data even while no client is active.
     pub const fn loses_data(self) -> bool {
         matches!(self, PowerFailure | LostDisk)
     }
 
-    /// Its name in JSON.
+    /// Returns the name used in JSON output.
     pub const fn key(self) -> &'static str {
         match self {
             Crash => "crash",
@@ -67,7 +67,7 @@ impl FaultKind {
         }
     }
 
-    /// Its name in sentences.
+    /// Returns the name used in prose.
     pub const fn words(self) -> &'static str {
         match self {
             Crash => "crashes",
@@ -83,7 +83,7 @@ impl FaultKind {
         }
     }
 
-    /// What stories try of it.
+    /// Returns the name of the form of this fault that an exhaustive check tries.
     pub const fn in_stories(self) -> &'static str {
         match self {
             Cut => "partitions",
@@ -97,12 +97,13 @@ impl FaultKind {
 /// Advice on how to make a check exercise a kind of fault.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Remedy {
-    /// The scenario can draw the fault, but these seeds did not.
+    /// The scenario can generate the fault, but these seeds did not.
     MoreSeeds,
+    /// Run the check without `--as-is`.
     WithoutAsIs,
-    /// Options of the command line.
+    /// Command-line options to add.
     Options(String),
-    /// A step for the script.
+    /// A step to add to the script.
     Step(String),
     /// The user must write steps in the script. Random faults are unavailable, for example because the scenario has no
     /// clients or no time for faults.
@@ -118,13 +119,13 @@ pub(crate) enum Remedy {
 }
 
 impl Swarm<'_> {
-    /// What would add a kind of fault that no run had.
+    /// Suggests how to add a kind of fault that occurred in no run.
     pub(crate) fn remedy(&self, kind: FaultKind) -> Remedy {
         let is_default = matches!(kind, Crash | PowerFailure | Pause | Slow | Cut | Link);
         if matches!(kind, Cut | Link) && self.members < 2 {
             return Remedy::MoreNodes;
         }
-        let switch = match kind {
+        let enable_option = match kind {
             PowerFailure => r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#,
             Crash => "--set chaos.crash=on",
             Pause => "--set chaos.pause=on",
@@ -141,9 +142,9 @@ impl Swarm<'_> {
             return match kind {
                 _ if !self.has_clients || self.chaos_for == Span::ZERO => Remedy::OwnSteps,
                 _ if is_default && self.is_faultless => Remedy::WithoutAsIs,
-                PowerFailure if !self.draws_disks() => Remedy::Options(switch.into()),
+                PowerFailure if !self.draws_disks() => Remedy::Options(enable_option.into()),
                 _ if is_default => Remedy::Options("--set chaos.present=0.5".into()),
-                _ => Remedy::Options(switch.into()),
+                _ => Remedy::Options(enable_option.into()),
             };
         };
 
@@ -155,43 +156,43 @@ impl Swarm<'_> {
             options.push("--set chaos.present=0.5");
         }
         if !self.is_switched_on(chaos, kind) {
-            options.push(switch);
+            options.push(enable_option);
         }
         if options.is_empty() { Remedy::MoreSeeds } else { Remedy::Options(options.join(" ")) }
     }
 
-    /// What would take all nodes down together. Random faults overlap only by chance.
+    /// Suggests how to take all nodes down together. Random faults overlap only by chance.
     pub(crate) fn remedy_for_outage(&self) -> Remedy {
         self.step(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
     }
 
-    /// What would make cuts last until the failure detector has noticed them.
+    /// Suggests how to make network partitions last until the failure detector notices them.
     pub(crate) fn remedy_for_long_cut(&self, detection: Span) -> Remedy {
         let seconds = (1.5 * detection.as_secs()) as u64 + 1;
         let is_short = self.chaos_for < Span::from_secs(2 * seconds);
-        let longer = (self.chaos_from.as_secs() as u64 + 3 * seconds, is_short);
-        let duration = if let (end, true) = longer { format!(" --set duration={end}s") } else { String::new() };
+        let extension = (self.chaos_from.as_secs() as u64 + 3 * seconds, is_short);
+        let duration = if let (end, true) = extension { format!(" --set duration={end}s") } else { String::new() };
         match self.chaos {
             Some(_) => Remedy::Options(format!("--set chaos.cut.for={seconds}s{duration}")),
             None => Remedy::OwnSteps,
         }
     }
 
-    /// What would bring faults into the time in which a group of clients works.
+    /// Suggests how to make faults occur while a client group is active.
     pub(crate) fn remedy_for_time(&self, start: Span, stop: Option<Span>) -> Remedy {
         let text = |span: Span| span.encode_node().as_text().unwrap_or_default().to_string();
         let to = stop.into_iter().chain(self.duration).min().filter(|to| self.chaos.is_some() && *to > start);
         to.map_or(Remedy::OwnSteps, |to| Remedy::Times(text(start), text(to)))
     }
 
-    /// A step that begins in the middle of the time for faults, and lasts for a tenth of it.
+    /// Suggests a step that starts in the middle of the fault interval and lasts for a tenth of it.
     fn step(&self, action: &str) -> Remedy {
         if !self.has_clients || self.chaos_for == Span::ZERO {
             return Remedy::OwnSteps;
         }
-        let [at, lasts] = [self.chaos_from + Span(self.chaos_for.0 / 2), Span(self.chaos_for.0 / 10)]
+        let [start, duration] = [self.chaos_from + Span(self.chaos_for.0 / 2), Span(self.chaos_for.0 / 10)]
             .map(|span| span.encode_node().to_json());
-        Remedy::Step(format!(r#"{{ "at": {at}, "for": {lasts}, {action} }}"#))
+        Remedy::Step(format!(r#"{{ "at": {start}, "for": {duration}, {action} }}"#))
     }
 
     fn is_switched_on(&self, chaos: &Chaos, kind: FaultKind) -> bool {

@@ -1,9 +1,10 @@
-//! Prepares a scenario for `check`: adds faults if it has none, and draws a different configuration for each seed.
+//! Prepares a scenario for `check`: adds faults if it has none, and samples a different configuration for each seed.
 //!
-//! Runs that differ only in their random draws find only what one configuration can show. So each seed also draws the
-//! frequency and length of its faults, and in the built-in profile the cluster's mechanisms (Groce, Zhang, Eide, Chen,
-//! Regehr, "Swarm Testing", 2012). The draws are a function of the scenario and the seed. Each field has its own random
-//! stream, so adding a field does not change the other draws. Values that the file sets are never overridden.
+//! Runs that differ only in their random numbers find only the bugs that one configuration exposes. So each seed also
+//! samples the frequency and length of its faults and, in the built-in profile, the cluster's mechanisms (Groce, Zhang,
+//! Eide, Chen, Regehr, "Swarm Testing", 2012). The sampled values are a function of the scenario and the seed. Each
+//! field has its own random stream, so adding a field does not change the others. Values that the file sets are never
+//! overridden.
 
 mod chaos;
 mod draws;
@@ -36,37 +37,37 @@ pub const BUILT_IN: &str = "@check";
 /// default.
 const SETTLE: Span = crate::measure::judged::REPAIR_SETTLE_TIME;
 
-/// The built-in profile.
+/// Returns the source of the built-in profile.
 pub fn built_in() -> Memory {
     Memory::new(BUILT_IN, include_str!("../../../scenarios/check.json"))
 }
 
-/// What `check` adds to a scenario.
+/// The additions that `check` makes to a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Additions {
-    /// The expectation that all properties hold, if the file expects none.
+    /// Only the expectation that all properties hold, if the file expects none.
     Expectation,
-    /// That expectation, plus random faults if the file has none, plus the draws of each seed.
+    /// That expectation, random faults if the file has none, and the values sampled for each seed.
     Chaos,
 }
 
-/// A scenario as `check` simulates it, read once for all seeds.
+/// A generator of the per-seed scenarios that `check` simulates. The file is read once for all seeds.
 #[derive(Clone)]
 pub struct Swarm<'a> {
     draft: Draft<'a>,
     additions: Additions,
     is_built_in: bool,
-    /// What the command line has set.
+    /// The command-line overrides, as path and value.
     overrides: Vec<(String, String)>,
-    /// The scenario's own settings for random faults.
+    /// The scenario's configuration of random faults.
     chaos: Option<Chaos>,
-    /// The time in which faults may begin.
+    /// The length of the interval in which faults may start.
     chaos_for: Span,
     chaos_from: Span,
     duration: Option<Span>,
     members: usize,
     has_spares: bool,
-    /// Whether a random leave would keep N + 1 members.
+    /// Whether at least N + 1 members would remain after a random leave.
     may_shrink: bool,
     has_clients: bool,
     /// Whether the scenario has clients, and no faults other than those of `chaos`.
@@ -74,17 +75,18 @@ pub struct Swarm<'a> {
     chaos_added: bool,
     properties_added: bool,
     settle_replaced: bool,
-    /// Whether an axis sets weights of `chaos.crash.disk`. Drawing the other weights would change the meaning of the
+    /// Whether an axis sets weights of `chaos.crash.disk`. Sampling the other weights would change the meaning of the
     /// swept ones.
     sweeps_disks: bool,
     sweeps_chaos: bool,
     own_seed: u64,
 }
 
-/// Reads a scenario with the faults and settings that `check` draws for this seed, by default its own; returns the seed.
+/// Loads a scenario with the faults and settings that `check` samples for `seed`, which defaults to the scenario's own.
+/// Also returns the seed that was used.
 ///
 /// # Errors
-/// Everything that is wrong with it.
+/// Returns all errors in the scenario.
 pub fn load(source: &dyn Source, overrides: &[(String, String)], seed: Option<u64>) -> Result<(Loaded, u64), Errors> {
     let swarm = Swarm::read(source, overrides, Additions::Chaos)?;
     let seed = seed.unwrap_or(swarm.own_seed());
@@ -92,10 +94,10 @@ pub fn load(source: &dyn Source, overrides: &[(String, String)], seed: Option<u6
 }
 
 impl<'a> Swarm<'a> {
-    /// Reads a scenario, changed by `overrides` (path and value, as of `--set`).
+    /// Reads a scenario and applies `overrides`, which are paths and values as for `--set`.
     ///
     /// # Errors
-    /// Everything that is wrong with it before anything is drawn.
+    /// Returns all errors that the scenario has before any values are sampled.
     pub fn read(
         source: &'a dyn Source,
         overrides: &[(String, String)],
@@ -107,17 +109,17 @@ impl<'a> Swarm<'a> {
         if properties_added {
             draft.append("expect", &Expectation::of_property("all", None));
         }
-        let is_faultless = is_faultless(&base);
-        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_faultless;
+        let is_fault_free = is_faultless(&base);
+        let chaos_added = additions == Additions::Chaos && base.chaos.is_none() && is_fault_free;
         if chaos_added {
             draft.set("chaos", &defaults::<Chaos>().encode_node(), "added")?;
         }
         // A user who adds a class of faults on the command line still needs time for the cluster to recover.
-        let is_chaos_asked_for = additions == Additions::Chaos
+        let is_chaos_requested = additions == Additions::Chaos
             && base.chaos.is_some()
-            && is_faultless
+            && is_fault_free
             && !Draft::read(source, &[])?.says("chaos");
-        let lacks_settle = (chaos_added || is_chaos_asked_for) && base.settle == Span::ZERO;
+        let lacks_settle = (chaos_added || is_chaos_requested) && base.settle == Span::ZERO;
         let settle_replaced = lacks_settle && draft.says("settle");
         if lacks_settle {
             draft.set("settle", &SETTLE.encode_node(), "added")?;
@@ -130,7 +132,7 @@ impl<'a> Swarm<'a> {
                 draft.set("measure.until_settled", &true.encode_node(), "added")?;
             }
         }
-        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|start| sweeps(&base, start));
+        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|prefix| sweeps(&base, prefix));
         let nodes = NameTable::of(&base).nodes;
         let members = nodes.iter().filter(|node| node.member).count();
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
@@ -149,7 +151,7 @@ impl<'a> Swarm<'a> {
             has_spares: nodes.len() > members,
             may_shrink: members > base.cluster.replication.n as usize + 1,
             has_clients: !base.clients.is_empty(),
-            is_faultless,
+            is_faultless: is_fault_free,
             chaos_added,
             properties_added,
             settle_replaced,
@@ -159,17 +161,18 @@ impl<'a> Swarm<'a> {
         })
     }
 
-    /// Whether the file expects no property, so that `check` has added the expectation `all`.
+    /// Returns whether `check` added the expectation `all` because the file expects no property.
     pub(crate) fn has_added_properties(&self) -> bool {
         self.properties_added
     }
 
-    /// Whether the scenario explicitly sets `settle` to zero, and `check` has replaced that value.
+    /// Returns whether `check` replaced an explicit `settle` of zero.
     pub(crate) fn has_replaced_settle(&self) -> bool {
         self.settle_replaced
     }
 
-    /// The notice about classes of faults that the file does not name. The draws name them all, so a drawn scenario lacks it.
+    /// Returns the notice about fault classes that the file does not mention. Sampling sets all classes, so a sampled
+    /// scenario would not produce this notice.
     pub(crate) fn unnamed_classes(&self) -> Option<String> {
         let notice = Chaos::unnamed_classes(&self.draft.tree)?;
         if self.additions != Additions::Chaos {
@@ -178,106 +181,107 @@ impl<'a> Swarm<'a> {
         (!self.is_built_in).then(|| format!("chaos: {notice}"))
     }
 
-    /// The seed that the scenario names.
+    /// Returns the seed that the scenario specifies.
     pub fn own_seed(&self) -> u64 {
         self.own_seed
     }
 
-    /// Whether it is the built-in profile.
+    /// Returns whether this is the built-in profile.
     pub fn is_built_in(&self) -> bool {
         self.is_built_in
     }
 
-    /// Whether the file had no faults, and got random ones.
+    /// Returns whether random faults were added because the file had no faults.
     pub fn has_added_chaos(&self) -> bool {
         self.chaos_added
     }
 
-    /// Whether this is the built-in profile with all its draws. Fields set on the command line are not drawn, which may
-    /// make some states unreachable.
+    /// Returns whether this is the built-in profile with all its fields sampled. Fields set on the command line are not
+    /// sampled, which may make some states unreachable.
     pub fn is_whole_profile(&self) -> bool {
         self.is_built_in && self.additions == Additions::Chaos && self.overrides.is_empty()
     }
 
-    /// What this seed draws: path and value, as `--set` would set them.
+    /// Returns the values sampled for `seed`, as paths and values like those of `--set`.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
-        let mut draws = Draws::new(seed, self.chaos_for);
+        let mut sampler = Draws::new(seed, self.chaos_for);
         if self.additions == Additions::Chaos {
             if self.is_built_in {
-                profile::draw_cluster(&mut draws);
-                profile::draw_clients(&mut draws);
+                profile::draw_cluster(&mut sampler);
+                profile::draw_clients(&mut sampler);
                 if !PACE.iter().any(|path| self.is_set(path)) {
-                    profile::draw_pace(&mut draws);
+                    profile::draw_pace(&mut sampler);
                 }
-                profile::draw_classes(&mut draws);
-                let is_register = draws.stream("register").chance(0.15);
+                profile::draw_classes(&mut sampler);
+                let is_register = sampler.stream("register").chance(0.15);
                 if is_register {
-                    profile::configure_as_register(&mut draws);
+                    profile::configure_as_register(&mut sampler);
                 }
-                profile::limit_search(&mut draws);
+                profile::limit_search(&mut sampler);
                 match self.draft.store() {
-                    Some(store) => stores::draw_for(&mut draws, store),
-                    // These draws depend on each other and on the rest, so overriding one on the command line could
+                    Some(store) => stores::draw_for(&mut sampler, store),
+                    // These values depend on each other and on the rest, so overriding one on the command line could
                     // make the others invalid.
                     None if self.overrides.iter().any(|(path, _)| path.starts_with("cluster")) => {}
-                    None => self.draw_beyond_dynamo(&mut draws, is_register),
+                    None => self.draw_beyond_dynamo(&mut sampler, is_register),
                 }
-                draws.drawn.retain(|(path, _)| !self.is_set(path));
+                sampler.drawn.retain(|(path, _)| !self.is_set(path));
             }
             if let Some(chaos) = &self.chaos {
-                for drawn in self.draw_chaos(&draws, chaos) {
-                    draws.drawn.push((drawn.path(), drawn.encode()));
+                for value in self.draw_chaos(&sampler, chaos) {
+                    sampler.drawn.push((value.path(), value.encode()));
                 }
             }
         }
-        draws.drawn
+        sampler.drawn
     }
 
-    /// The draws that depend on the cluster that was drawn.
-    fn draw_beyond_dynamo(&self, draws: &mut Draws, is_register: bool) {
-        let varies = !self.overrides.iter().any(|(path, _)| path.starts_with("clients"))
+    /// Samples the fields that depend on the sampled cluster: rare settings, store mechanisms and the schedule.
+    fn draw_beyond_dynamo(&self, sampler: &mut Draws, is_register: bool) {
+        let may_vary = !self.overrides.iter().any(|(path, _)| path.starts_with("clients"))
             && !PACE.iter().any(|path| self.is_set(path));
-        if varies {
-            let is_free = !stores::are_drawn(draws);
-            variety::draw(draws, is_register, is_free);
+        if may_vary {
+            let may_vary_replication = !stores::are_drawn(sampler);
+            variety::draw(sampler, is_register, may_vary_replication);
         }
-        stores::draw(draws, is_register);
-        if varies {
-            variety::draw_schedule(draws, is_register);
+        stores::draw(sampler, is_register);
+        if may_vary {
+            variety::draw_schedule(sampler, is_register);
         }
-        profile::skew_only_nodes(draws);
+        profile::skew_only_nodes(sampler);
     }
 
-    /// The scenario with what this seed draws.
+    /// Returns the decoded and validated scenario with the values sampled for `seed`.
     ///
     /// # Errors
-    /// What in it breaks a rule.
+    /// Returns all validation errors of the resulting scenario.
     pub fn loaded(&self, seed: u64) -> Result<Loaded, Errors> {
         self.draft(seed)?.understand()
     }
 
-    /// Whether each seed needs [`Swarm::loaded`]: the profile draws a cluster too, and an axis is applied after the draws.
-    /// Otherwise [`Swarm::redrawn`] is enough, and all seeds have the same guarantees.
+    /// Returns whether each seed needs [`Swarm::loaded`], because the profile also samples the cluster, or because an
+    /// axis must be applied after sampling. Otherwise [`Swarm::resample`] suffices, and all seeds have the same
+    /// guarantees.
     pub(crate) fn decodes_each_seed(&self) -> bool {
         self.is_built_in || self.sweeps_chaos && self.additions == Additions::Chaos
     }
 
-    /// A setting that was decoded for another seed, with the draws of this one.
-    pub(crate) fn redrawn<'s>(&self, other: &'s Spec, seed: u64) -> Cow<'s, Spec> {
-        let mut spec = Cow::Borrowed(other);
-        if let Some(written) = self.chaos.as_ref()
+    /// Applies the values sampled for `seed` to a setting that was decoded for another seed.
+    pub(crate) fn redrawn<'s>(&self, decoded: &'s Spec, seed: u64) -> Cow<'s, Spec> {
+        let mut spec = Cow::Borrowed(decoded);
+        if let Some(base_chaos) = self.chaos.as_ref()
             && self.additions == Additions::Chaos
             && !self.decodes_each_seed()
             && let Some(chaos) = &mut spec.to_mut().chaos
         {
-            for drawn in &self.draw_chaos(&Draws::new(seed, self.chaos_for), written) {
-                drawn.apply(chaos);
+            for value in &self.draw_chaos(&Draws::new(seed, self.chaos_for), base_chaos) {
+                value.apply(chaos);
             }
         }
         spec
     }
 
-    /// The scenario with the crashes of every seed, and nothing that depends on one.
+    /// Returns the scenario with the crash disk weights that all seeds share, but without any seed-dependent values.
     pub(crate) fn undrawn(&self) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
         if self.draws_disks() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
@@ -286,10 +290,10 @@ impl<'a> Swarm<'a> {
         Ok(draft)
     }
 
-    /// The scenario with the faults and settings that `seed` draws, before decoding and validation.
+    /// Returns the scenario with the values sampled for `seed`, before decoding and validation.
     ///
     /// # Errors
-    /// A path that leads nowhere.
+    /// Fails if a sampled path cannot be resolved.
     pub fn draft(&self, seed: u64) -> Result<Draft<'a>, Errors> {
         let mut draft = self.draft.clone();
         for (path, value) in self.drawn(seed) {
@@ -298,13 +302,16 @@ impl<'a> Swarm<'a> {
         Ok(draft)
     }
 
-    /// Whether the command line has set this path, one above it or one below it.
+    /// Returns whether the command line overrides this path, an ancestor or a descendant.
     fn is_set(&self, path: &str) -> bool {
-        let above = |outer: &str, inner: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
-        self.overrides.iter().any(|(set, _)| set == path || above(set, path) || above(path, set))
+        let is_ancestor =
+            |outer: &str, inner: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
+        self.overrides
+            .iter()
+            .any(|(overridden, _)| overridden == path || is_ancestor(overridden, path) || is_ancestor(path, overridden))
     }
 
-    /// Whether `check` draws the effect of crashes on disks, because the file leaves it unset.
+    /// Returns whether `check` chooses the effect of crashes on disks, because the file leaves it unset.
     fn draws_disks(&self) -> bool {
         let path = "chaos.crash.disk";
         self.additions == Additions::Chaos
@@ -316,27 +323,27 @@ impl<'a> Swarm<'a> {
 }
 
 /// The paths whose values depend on the pace of a run. If the command line sets one, the profile keeps its own pace
-/// instead of drawing one.
+/// instead of sampling one.
 const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
-/// Whether an expectation names a property that anti-entropy must have time for.
+/// Returns whether an expectation names a property that requires time for anti-entropy.
 fn needs_repairs(expectation: &Expectation) -> bool {
     let Some(property) = expectation.property.as_deref().and_then(Property::from_name) else { return false };
     property.threats().any(|threat| threat == Threat::FewRepairRounds)
 }
 
-/// Whether an axis sets a path that begins with `start`.
-fn sweeps(base: &Spec, start: &str) -> bool {
+/// Returns whether an axis sets a path that starts with `prefix`.
+fn sweeps(base: &Spec, prefix: &str) -> bool {
     base.sweep.axes.iter().any(|axis| {
-        let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
-        of_points.chain(axis.path.as_deref()).any(|path| path.starts_with(start))
+        let point_paths = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
+        point_paths.chain(axis.path.as_deref()).any(|path| path.starts_with(prefix))
     })
 }
 
-/// Whether a file has clients, and no faults other than those of `chaos`.
+/// Returns whether a file has clients, and no faults other than those of `chaos`.
 fn is_faultless(base: &Spec) -> bool {
-    let goes_wrong = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
-    !base.clients.is_empty() && !goes_wrong
+    let has_faults = base.failures.is_some() || base.script.iter().any(|step| step.action.is_fault());
+    !base.clients.is_empty() && !has_faults
 }
 
 #[cfg(test)]
@@ -412,7 +419,7 @@ mod tests {
         assert!(swarm_of(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
     }
 
-    /// This test only draws configurations, since their guarantees are known without simulating them.
+    /// Only samples configurations, because their guarantees are known without simulating them.
     #[test]
     #[ignore = "slow"]
     fn the_built_in_profile_asserts_each_property_in_a_twentieth_of_its_seeds() {
@@ -420,7 +427,7 @@ mod tests {
         let source = built_in();
         let swarm = swarm_of(&source);
         let mut asserted = vec![0u64; Property::ALL.len()];
-        let mut linearizable_of_200 = 0;
+        let mut linearizable_count = 0;
         for seed in 1..=SEEDS {
             let base = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}")).base;
             let threats = base.threats();
@@ -428,17 +435,17 @@ mod tests {
                 *asserted += u64::from(threats.is_asserted(*property));
             }
             if seed == 200 {
-                linearizable_of_200 = asserted[Property::Linearizable as usize];
+                linearizable_count = asserted[Property::Linearizable as usize];
             }
         }
-        let seldom: Vec<(&str, u64)> = Property::ALL
+        let rarely_asserted: Vec<(&str, u64)> = Property::ALL
             .iter()
             .map(|property| property.name())
             .zip(asserted)
             .filter(|(_, n)| n * 20 < SEEDS)
             .collect();
-        assert!(seldom.is_empty(), "asserted in so many of {SEEDS} seeds: {seldom:?}");
-        assert!(linearizable_of_200 >= 10, "a job of 200 seeds judges it {linearizable_of_200} times");
+        assert!(rarely_asserted.is_empty(), "asserted in so many of {SEEDS} seeds: {rarely_asserted:?}");
+        assert!(linearizable_count >= 10, "a job of 200 seeds judges it {linearizable_count} times");
     }
 
     #[test]
@@ -448,7 +455,7 @@ mod tests {
         for seed in 1..=50 {
             let loaded = swarm.loaded(seed).unwrap_or_else(|errors| panic!("seed {seed}: {errors}"));
             let built = crate::scenario::build::run_config(&loaded.settings[0].spec, seed, &loaded.files);
-            built.unwrap_or_else(|wrong| panic!("seed {seed}: {wrong:?}"));
+            built.unwrap_or_else(|error| panic!("seed {seed}: {error:?}"));
         }
         let set = [("cluster.replication.quorum", "strict"), ("chaos.crash", "off"), ("cluster.nodes", "9")];
         let set = set.map(|(path, value)| (path.to_string(), value.to_string()));
@@ -457,8 +464,9 @@ mod tests {
         let swarm = Swarm::read(&source, &set, Additions::Chaos).unwrap_or_else(|errors| panic!("{errors}"));
         assert!(!swarm.is_whole_profile(), "marks may be out of reach");
         let drawn = swarm.drawn(1);
-        let is_theirs = |path: &str| set.iter().any(|(set, _)| path.starts_with(set.as_str()) || set.starts_with(path));
-        assert!(drawn.iter().all(|(path, _)| !is_theirs(path)), "{drawn:?}");
+        let is_overridden =
+            |path: &str| set.iter().any(|(set, _)| path.starts_with(set.as_str()) || set.starts_with(path));
+        assert!(drawn.iter().all(|(path, _)| !is_overridden(path)), "{drawn:?}");
         let base = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).base;
         assert_eq!(crate::scenario::name_table::NameTable::of(&base).holders(), 9);
     }

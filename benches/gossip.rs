@@ -1,7 +1,7 @@
-//! Gossip at scale: virtual seconds for a second of processor time, with one membership change a second.
+//! Benchmarks gossip in large clusters: simulated seconds per CPU second, with and without membership changes.
 //!
-//! Nodes run as they are; the loop around them has a queue, one delay for all messages, and nothing else.
-//! Gates: 1 000 nodes at 500 virtual seconds, 10 000 at 50, in under 200 MB.
+//! The nodes run unmodified, in a minimal event loop with one queue and a constant message delay. Targets, with one
+//! change per second: 500 simulated seconds for 1 000 nodes and 50 for 10 000, in under 200 MB.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_macros)]
 
 use dynamo_sim::kernel::dist::Dist;
@@ -143,7 +143,7 @@ fn memory_mb() -> f64 {
     line.split_whitespace().nth(1).and_then(|kb| kb.parse::<f64>().ok()).unwrap_or(0.0) / 1024.0
 }
 
-/// Processor time of this process; the wall clock would measure its neighbours too.
+/// Returns the CPU time of this process. Wall-clock time would also include other processes.
 fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").expect("this bench runs on Linux");
     let after_name = stat.rsplit(')').next().expect("a name in parentheses");
@@ -152,22 +152,22 @@ fn cpu_seconds() -> f64 {
     ticks / 100.0
 }
 
-fn run(nodes: u32, changes_per_second: u32, seconds: u64) {
-    let mut shared = shared(nodes);
-    let initial = View::below(nodes);
-    let mut all: Vec<Node> = (0..nodes).map(|i| Node::new(&shared, NodeId(i), initial.clone())).collect();
+fn run(node_count: u32, changes_per_second: u32, seconds: u64) {
+    let mut shared = shared(node_count);
+    let initial = View::below(node_count);
+    let mut nodes: Vec<Node> = (0..node_count).map(|i| Node::new(&shared, NodeId(i), initial.clone())).collect();
     let mut queue: Queue<Event> = Queue::new();
-    let mut random = Stream::new(1, Purpose::Chaos, 0);
+    let mut rng = Stream::new(1, Purpose::Chaos, 0);
     let (mut sequence, mut events) = (0u64, 0u64);
     let mut out = Outputs::default();
-    let mut left: std::collections::VecDeque<NodeId> = Default::default();
-    let mut step = |all: &mut Vec<Node>,
+    let mut departed: std::collections::VecDeque<NodeId> = Default::default();
+    let mut step = |nodes: &mut Vec<Node>,
                     shared: &mut Shared,
                     queue: &mut Queue<Event>,
                     now: SimTime,
                     node: NodeId,
                     input: Input| {
-        all[node.index()].handle(shared, now, input, &mut out);
+        nodes[node.index()].handle(shared, now, input, &mut out);
         for output in out.drain() {
             sequence += 1;
             match output {
@@ -182,55 +182,55 @@ fn run(nodes: u32, changes_per_second: u32, seconds: u64) {
             }
         }
     };
-    for i in 0..nodes {
-        step(&mut all, &mut shared, &mut queue, SimTime::ZERO, NodeId(i), Input::Start);
+    for i in 0..node_count {
+        step(&mut nodes, &mut shared, &mut queue, SimTime::ZERO, NodeId(i), Input::Start);
     }
-    let began = cpu_seconds();
+    let cpu_start = cpu_seconds();
     for second in 0..seconds {
         let start = SimTime::ZERO + Span::from_secs(second);
         for _ in 0..changes_per_second {
-            let at = NodeId(random.below(u64::from(nodes)) as u32);
-            // Leaves and joins; who has left comes back when all have heard of it.
-            let somebody = NodeId(random.below(u64::from(nodes)) as u32);
-            let admin = if left.len() as u32 > 30 * changes_per_second {
-                Admin::Join(left.pop_front().expect("some have left"))
-            } else if left.contains(&somebody) {
+            let receiver = NodeId(rng.below(u64::from(node_count)) as u32);
+            // Nodes leave, and rejoin once every node has heard of their departure.
+            let candidate = NodeId(rng.below(u64::from(node_count)) as u32);
+            let admin = if departed.len() as u32 > 30 * changes_per_second {
+                Admin::Join(departed.pop_front().expect("some have left"))
+            } else if departed.contains(&candidate) {
                 continue;
             } else {
-                left.push_back(somebody);
-                Admin::Leave(somebody)
+                departed.push_back(candidate);
+                Admin::Leave(candidate)
             };
-            step(&mut all, &mut shared, &mut queue, start, at, Input::Admin(admin));
+            step(&mut nodes, &mut shared, &mut queue, start, receiver, Input::Admin(admin));
         }
-        while queue.peek().is_some_and(|(at, _)| at < start + Span::from_secs(1)) {
-            let (at, _, event) = queue.pop().expect("it was there just now");
+        while queue.peek().is_some_and(|(time, _)| time < start + Span::from_secs(1)) {
+            let (time, _, event) = queue.pop().expect("it was there just now");
             events += 1;
             match event {
                 Event::Message { from, to, op, message } => {
                     let input = Input::Message { from: Endpoint::node(from), op, attempt: 0, message };
-                    step(&mut all, &mut shared, &mut queue, at, to, input);
+                    step(&mut nodes, &mut shared, &mut queue, time, to, input);
                 }
                 Event::BackgroundTimer { node, wake } => {
-                    step(&mut all, &mut shared, &mut queue, at, node, Input::Wake(wake))
+                    step(&mut nodes, &mut shared, &mut queue, time, node, Input::Wake(wake))
                 }
             }
         }
     }
-    report(&all, changes_per_second, seconds, events, cpu_seconds() - began);
+    report(&nodes, changes_per_second, seconds, events, cpu_seconds() - cpu_start);
 }
 
-fn report(all: &[Node], changes_per_second: u32, seconds: u64, events: u64, took: f64) {
-    let nodes = all.len();
-    let mut hashes: Vec<u128> = all.iter().map(|node| node.view().hash()).collect();
+fn report(nodes: &[Node], changes_per_second: u32, seconds: u64, events: u64, cpu_time: f64) {
+    let node_count = nodes.len();
+    let mut hashes: Vec<u128> = nodes.iter().map(|node| node.view().hash()).collect();
     hashes.sort_unstable();
     hashes.dedup();
     println!(
-        "{nodes:>6} nodes, {changes_per_second:>2} changes/s: {:>6.0} virtual s per CPU-s, {:>5.0} ns an event, {:>4.0} MB, {} views, agreement {:.3}",
-        seconds as f64 / took,
-        took * 1e9 / events as f64,
+        "{node_count:>6} nodes, {changes_per_second:>2} changes/s: {:>6.0} virtual s per CPU-s, {:>5.0} ns an event, {:>4.0} MB, {} views, agreement {:.3}",
+        seconds as f64 / cpu_time,
+        cpu_time * 1e9 / events as f64,
         memory_mb(),
         hashes.len(),
-        agreement(all.iter().map(Node::view)),
+        agreement(nodes.iter().map(Node::view)),
     );
 }
 

@@ -1,8 +1,9 @@
-//! What the parts cost: a pop and a push of the event queue, a draw, the fate of a message.
+//! Microbenchmarks for the event queue, random sampling, the digest and network sends.
 //!
-//! Aims for the queue, with exponential delays on an idle machine: 15, 19 and 40 ns at 100, 10 000 and 1 000 000
-//! pending. Where others work too, compare with the binary heap measured beside it: 31, 56 and 460. A send takes
-//! 14 ns in a simple cluster, and twice as long with loss, a link, a cut or a bandwidth.
+//! Targets for a pop and a push, with exponential delays on an idle machine: 15, 19 and 40 ns with 100, 10 000 and
+//! 1 000 000 pending events. On a busy machine, compare with the binary heap that is measured alongside: 31, 56 and
+//! 460 ns. A send takes 14 ns in a simple cluster, and twice as long with loss, a link rule, a partition or a bandwidth
+//! limit.
 
 #![expect(clippy::disallowed_macros, clippy::disallowed_types, reason = "a bench tells the time")]
 
@@ -18,12 +19,12 @@ use dynamo_sim::kernel::rng::{Keyed, Purpose, Stream};
 use dynamo_sim::kernel::time::{SimTime, Span};
 use dynamo_sim::network::{Config, CutSpec, EndpointSet, Envelope, FaultId, Leg, LinkRule, Network};
 
-/// Prints the nanoseconds of a call: the median of as many batches as fit into a second.
+/// Prints the nanoseconds per call: the median of as many batches as fit into a second, but at least five.
 fn measure<T>(name: &str, mut call: impl FnMut() -> T) {
     const BATCH: u32 = 100_000;
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut batches: Vec<f64> = Vec::new();
-    while begun.elapsed().as_millis() < 1_000 || batches.len() < 5 {
+    while started.elapsed().as_millis() < 1_000 || batches.len() < 5 {
         let start = Instant::now();
         (0..BATCH).for_each(|_| {
             black_box(call());
@@ -34,11 +35,11 @@ fn measure<T>(name: &str, mut call: impl FnMut() -> T) {
     println!("{name:<32} {:>7.1} ns", batches[batches.len() / 2]);
 }
 
-/// Delays drawn beforehand, so that only the queue is measured.
+/// Samples delays in advance, so that only the queue is measured.
 fn delays() -> Vec<u64> {
     let sampler = Dist::Exponential { mean: 1e6 }.compile();
-    let mut random = Stream::new(1, Purpose::Delay, 0);
-    (0..1 << 16).map(|_| sampler.sample(random.bits())).collect()
+    let mut rng = Stream::new(1, Purpose::Delay, 0);
+    (0..1 << 16).map(|_| sampler.sample(rng.bits())).collect()
 }
 
 fn pop_and_push() {
@@ -50,11 +51,11 @@ fn pop_and_push() {
         }
         let mut seq = pending;
         let mut step = || {
-            let (at, _, payload) = queue.pop().expect("events are pending");
-            queue.push(SimTime(at.0 + delays[seq as usize & 0xffff]), seq, payload);
+            let (time, _, payload) = queue.pop().expect("events are pending");
+            queue.push(SimTime(time.0 + delays[seq as usize & 0xffff]), seq, payload);
             seq += 1;
         };
-        // Until the pending events are spread as they stay.
+        // Warm up until the distribution of pending events is stationary.
         for _ in 0..2 * pending {
             step();
         }
@@ -65,8 +66,8 @@ fn pop_and_push() {
         }
         let mut seq = pending;
         measure(&format!("std_heap/pop_push/{pending}"), || {
-            let std::cmp::Reverse((at, _, payload)) = heap.pop().expect("events are pending");
-            heap.push(std::cmp::Reverse((at + delays[seq as usize & 0xffff], seq, payload)));
+            let std::cmp::Reverse((time, _, payload)) = heap.pop().expect("events are pending");
+            heap.push(std::cmp::Reverse((time + delays[seq as usize & 0xffff], seq, payload)));
             seq += 1;
         });
     }
@@ -78,15 +79,15 @@ fn agenda() {
     for i in 0..1_000 {
         agenda.schedule(SimTime(delays[i as usize]), [i; 8]);
     }
-    let (mut i, mut live) = (0usize, 0u64);
+    let (mut i, mut oldest_live) = (0usize, 0u64);
     measure("agenda/next_schedule_timer/1000", || {
-        let (at, seq, due) = agenda.next().expect("events are pending");
+        let (time, seq, due) = agenda.next().expect("events are pending");
         if let Due::Event(event) = due {
-            agenda.schedule(SimTime(at.0 + delays[i & 0xffff]), event);
-            // One event in seven sets a timeout, which is soon obsolete.
+            agenda.schedule(SimTime(time.0 + delays[i & 0xffff]), event);
+            // One event in seven sets a timeout, which soon becomes obsolete.
             if i % 7 == 0 {
-                live = seq.saturating_sub(2_000);
-                agenda.set_timer(at, Span::from_ms(500), seq, |&timer| timer >= live);
+                oldest_live = seq.saturating_sub(2_000);
+                agenda.set_timer(time, Span::from_ms(500), seq, |&timer| timer >= oldest_live);
             }
             i += 1;
         }
@@ -94,11 +95,11 @@ fn agenda() {
 }
 
 fn draws() {
-    let draws = Keyed::new(1);
+    let rng = Keyed::new(1);
     let mut op = 0u64;
     measure("rng/keyed_bits", || {
         op += 1;
-        draws.bits(Purpose::Delay, op, 5)
+        rng.bits(Purpose::Delay, op, 5)
     });
     let mut stream = Stream::new(1, Purpose::Delay, 0);
     let bits: Vec<u64> = (0..1 << 12).map(|_| stream.bits()).collect();
@@ -153,13 +154,13 @@ fn sends() {
     let simple = || Config::simple(NODES, Dist::Exponential { mean: 1e6 });
     send("send/simple", Network::new(&simple(), 1));
     send("send/lossy", Network::new(&Config { loss: 0.01, ..simple() }, 1));
-    let one = LinkRule {
+    let link = LinkRule {
         from: EndpointSet::of_nodes([0]),
         to: EndpointSet::of_nodes([1]),
         fifo: Some(true),
         ..LinkRule::default()
     };
-    send("send/one_link", Network::new(&Config { links: vec![one], ..simple() }, 1));
+    send("send/one_link", Network::new(&Config { links: vec![link], ..simple() }, 1));
     let mut network = Network::new(&simple(), 1);
     network.add_cut(FaultId(0), &CutSpec::Between(vec![EndpointSet::of_nodes([0]), EndpointSet::of_nodes(1..NODES)]));
     send("send/one_cut", network);

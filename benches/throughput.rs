@@ -1,10 +1,12 @@
-//! Client operations per CPU-second of the two reference cases: the whole protocol judged as users run it, only
-//! measured, and unobserved; and each as a share of what a bare event loop does in turns with it. Shares can be compared
-//! between machines.
+//! Benchmarks client operations per CPU second on the two reference cases.
 //!
-//! `cargo bench --bench throughput` prints the median of five runs of each. With `--once CASE SECONDS` it simulates
-//! one case once for so many virtual seconds and prints its operations: what `scripts/bench.sh` counts the
-//! instructions of. A get and a put count as one operation each, an update is both.
+//! Each case runs the full protocol in three modes: with the checker, as users run it, with metrics only, and without
+//! observers. Each rate is also given as a fraction of the rate of a bare event loop that runs alternately with it.
+//! These fractions are comparable between machines.
+//!
+//! `cargo bench --bench throughput` prints the median of five runs of each. `--once CASE SECONDS` simulates one case
+//! once for that many virtual seconds and prints its operation count; `scripts/bench.sh` counts the instructions of
+//! that run. A get and a put count as one operation each, and an update as two.
 
 #![expect(clippy::disallowed_macros, reason = "a bench prints what it measured")]
 
@@ -33,13 +35,13 @@ fn config(case: &str, text: &str, seconds: Option<&str>) -> RunConfig {
     run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("the case makes a run").config
 }
 
-/// Who watches a run: a recorder, and a judge too.
+/// The observers of a run: recorder and checker, only the recorder, or none.
 const WATCHED: [&str; 3] = ["judged", "measured", "no"];
 
-fn simulate(config: &RunConfig, watched: &str) -> RunEnd {
+fn simulate(config: &RunConfig, mode: &str) -> RunEnd {
     let mut recorder = Recorder::new(config);
     let mut judge = Judge::new(config, Wants::default());
-    let mut observers: Vec<&mut dyn Observer> = match watched {
+    let mut observers: Vec<&mut dyn Observer> = match mode {
         "judged" => vec![&mut recorder, &mut judge],
         "measured" => vec![&mut recorder],
         _ => Vec::new(),
@@ -51,7 +53,7 @@ fn operations(end: &RunEnd) -> u64 {
     end.nodes.iter().map(|node| node.gets_coordinated + node.puts_coordinated).sum()
 }
 
-/// A request to a replica, or its answer.
+/// A request to a replica in the bare loop, or its response.
 #[derive(Clone, Copy)]
 struct Bare {
     session: usize,
@@ -60,48 +62,49 @@ struct Bare {
     is_answer: bool,
 }
 
-/// The limit: the sessions of the reference case ask three replicas and wait for two, with a timeout, a digest and a
-/// histogram, but without any protocol. Returns its operations.
+/// Runs the upper bound on throughput and returns its operation count. The sessions of the reference case query three
+/// replicas and wait for two, with a timeout, a digest and a histogram, but without any protocol.
 fn bare_loop() -> u64 {
     const OPERATIONS: u64 = 2_000_000;
     const KEYS: usize = 10_000;
     let delays = Dist::Exponential { mean: 1e6 }.compile();
     let (mut agenda, mut digest, mut latencies) = (Agenda::new(), Digest::new(0), Histogram::<11>::default());
     let mut copies = vec![0; 3 * KEYS];
-    // The operation of each session, its start and its answers. One more answer ends operation 0 and begins the first.
+    // Each session's operation, start time and response count. One more response ends operation 0 and starts the first
+    // real one.
     let mut sessions = [(0, SimTime::ZERO, 1); 200];
     for session in 0..sessions.len() {
         agenda.schedule(SimTime::ZERO, Bare { session, op: 0, copy: 0, is_answer: true });
     }
-    let mut begun = 0;
-    while begun < OPERATIONS {
+    let mut started = 0;
+    while started < OPERATIONS {
         let (now, seq, Due::Event(event)) = agenda.next().expect("sessions never end") else { continue };
         let Bare { session, op, copy, is_answer } = event;
         digest.record([now.0, seq, op, copy as u64]);
         let arrival = |replica: usize| now + Span(delays.sample(derive(seq << 2, replica as u64)));
-        let (current, began_at, answers) = &mut sessions[session];
+        let (current, started_at, responses) = &mut sessions[session];
         if !is_answer {
             copies[copy] = op.max(copies[copy]);
             agenda.schedule(arrival(0), Bare { is_answer: true, ..event });
-        } else if op == *current && std::mem::replace(answers, 1) == 1 {
-            latencies.record(now.since(*began_at).0);
-            begun += 1;
-            sessions[session] = (begun, now, 0);
-            let key = derive(begun, 7) as usize % KEYS;
+        } else if op == *current && std::mem::replace(responses, 1) == 1 {
+            latencies.record(now.since(*started_at).0);
+            started += 1;
+            sessions[session] = (started, now, 0);
+            let key = derive(started, 7) as usize % KEYS;
             for replica in 0..3 {
                 agenda.schedule(
                     arrival(replica),
-                    Bare { session, op: begun, copy: replica * KEYS + key, is_answer: false },
+                    Bare { session, op: started, copy: replica * KEYS + key, is_answer: false },
                 );
             }
-            agenda.set_timer(now, Span::from_secs(1), (session, begun), |&(session, op)| sessions[session].0 == op);
+            agenda.set_timer(now, Span::from_secs(1), (session, started), |&(session, op)| sessions[session].0 == op);
         }
     }
     std::hint::black_box((digest.finish(), latencies, copies));
-    begun
+    started
 }
 
-/// Operations per CPU-second of something that returns its operations.
+/// Returns the operations per CPU second of `work`, which returns its operation count.
 fn rate(work: impl FnOnce() -> u64) -> f64 {
     let before = cpu_ns();
     work() as f64 * 1e9 / (cpu_ns() - before) as f64
@@ -112,7 +115,7 @@ fn median(mut values: [f64; 5]) -> f64 {
     values[2]
 }
 
-/// Nanoseconds this process has spent on a processor.
+/// Returns the CPU time of this process in nanoseconds.
 fn cpu_ns() -> u64 {
     let text = std::fs::read_to_string("/proc/self/schedstat").expect("a Linux kernel counts CPU time");
     text.split_whitespace().next().and_then(|first| first.parse().ok()).expect("its first word is a number")
@@ -131,16 +134,15 @@ fn main() {
     println!("case         observed  ops/CPU-s  bare loop  share  events/op  digest");
     for (case, text) in CASES {
         let config = config(case, text, None);
-        for watched in WATCHED {
+        for mode in WATCHED {
             let mut end = None;
-            let pairs =
-                [(); 5].map(|()| (rate(|| operations(end.insert(simulate(&config, watched)))), rate(bare_loop)));
+            let pairs = [(); 5].map(|()| (rate(|| operations(end.insert(simulate(&config, mode)))), rate(bare_loop)));
             let end = end.expect("it was played");
             println!(
-                "{case:<12} {watched:<9} {:>9.0} {:>10.0} {:>6.3} {:>10.2}  {:032x}",
-                median(pairs.map(|(ours, _)| ours)),
+                "{case:<12} {mode:<9} {:>9.0} {:>10.0} {:>6.3} {:>10.2}  {:032x}",
+                median(pairs.map(|(full, _)| full)),
                 median(pairs.map(|(_, bare)| bare)),
-                median(pairs.map(|(ours, bare)| ours / bare)),
+                median(pairs.map(|(full, bare)| full / bare)),
                 end.events as f64 / operations(&end) as f64,
                 end.digest
             );

@@ -1,5 +1,5 @@
-//! A bare quorum on simcore: each session asks three replicas, waits for two, and begins its next operation.
-//! Prints the number of completed operations.
+//! A minimal quorum protocol on simcore, for speed comparison. Each session queries three replicas, waits for two, and
+//! starts its next operation. Prints the number of completed operations.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_macros, reason = "it is only timed")]
 

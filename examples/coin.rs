@@ -1,10 +1,11 @@
-//! A policy that chooses R for each get by a coin. `scripts/policy-speed.py` gives it a scenario, to time it against Python.
+//! A policy that chooses R for each get by a coin flip. `scripts/policy-speed.py` passes it a scenario, to compare its
+//! speed with Python's.
 
 #![expect(clippy::disallowed_macros, reason = "a program prints")]
 
 use dynamo_sim::{ConsistencyLevel, Error, Levels, Policies, PolicyContext, Request, Scenario};
 
-/// Takes the last listed level for a share of the requests, and otherwise the first.
+/// Chooses the last listed level for a fraction of the requests, and the first level otherwise.
 struct Coin {
     share: f64,
 }

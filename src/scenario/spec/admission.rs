@@ -1,4 +1,4 @@
-//! The limits of a coordinator (`docs/reference/cluster.md`).
+//! Admission control at coordinators (see `docs/reference/cluster.md`).
 
 use super::super::containers::{OrNever, OrUnlimited};
 use super::super::decode::object;
@@ -6,13 +6,14 @@ use crate::kernel::time::Span;
 use crate::protocol::config::RequestAdmission;
 
 object! {
-    /// How many requests a coordinator takes on. A request that it refuses fails as `no_coordinator`.
+    /// Limits the requests that a coordinator admits. A rejected request fails as `no_coordinator`.
     pub struct AdmissionLimits {
-        /// The most requests that a node coordinates at a time, each until its reply. Others wait in order.
+        /// The maximum number of requests that a node coordinates concurrently, each until its reply. Others queue in
+        /// order.
         limit: OrUnlimited<u32> = "unlimited",
-        /// A request is refused if so many already wait.
+        /// A request is rejected if this many are already queued.
         queue: OrUnlimited<u32> = "unlimited",
-        /// The longest time from a request's arrival to its reply. `coordination.timeout` counts from its admission.
+        /// The maximum time from a request's arrival to its reply. `coordination.timeout` starts only at its admission.
         timeout: OrNever = "never",
     }
 }
@@ -21,7 +22,8 @@ impl AdmissionLimits {
     pub(crate) const NONE: AdmissionLimits =
         AdmissionLimits { limit: OrUnlimited(None), queue: OrUnlimited(None), timeout: OrNever(None) };
 
-    /// The longest time from a request's arrival to its reply, if it has `timeout` once it is admitted.
+    /// Returns the maximum time from a request's arrival to its reply, given the `timeout` that starts at its
+    /// admission.
     pub(crate) fn longest_stay(&self, timeout: Option<Span>) -> Option<Span> {
         let may_wait = self.limit.0.is_some() && self.queue.0 != Some(0);
         if may_wait { self.timeout.0 } else { timeout.or(self.timeout.0) }

@@ -1,4 +1,4 @@
-//! Faults drawn from the seed (`docs/reference/chaos.md`).
+//! The `chaos` section: random faults generated from the seed (see `docs/reference/chaos.md`).
 
 use super::super::containers::Mechanism;
 use super::super::decode::object;
@@ -9,15 +9,16 @@ use super::distribution::DistSpec;
 use crate::kernel::time::Span;
 
 object! {
-    /// Random faults, drawn from the seed.
+    /// Random faults, generated from the seed.
     pub struct Chaos {
         /// Faults may begin from this time. Default: `warmup`.
         from: Option<Span>,
         /// All faults are healed at this time. Default: `duration`.
         to: Option<Span>,
-        /// The probability that a class occurs in a run at all.
+        /// The probability that a fault class occurs in a run at all.
         present: Fraction = 0.5,
-        /// The most nodes that are crashed, paused or wiped at the same time. Faults beyond it are skipped.
+        /// The maximum number of nodes that are crashed, paused or wiped at the same time. Faults that exceed it are
+        /// skipped.
         down_at_once: u32 = 1,
         /// Crashes and restarts.
         crash: Mechanism<ChaosCrash> = {},
@@ -41,43 +42,48 @@ object! {
 }
 
 impl Chaos {
-    /// The classes of faults that are on by default, and the others.
+    /// The fault classes that are enabled by default. All others are in `OPT_IN_CLASSES`.
     pub(crate) const USUAL: [&str; 5] = ["crash", "pause", "slow", "cut", "link"];
     pub(crate) const ON_REQUEST: [&str; 4] = ["skew", "wipe", "join", "leave"];
 
-    /// The names of the classes that are on.
+    /// Returns the names of the enabled fault classes.
     pub(crate) fn classes_on(&self) -> Vec<&'static str> {
-        let written = crate::scenario::decode::Decode::encode(self);
+        let json = crate::scenario::decode::Decode::encode(self);
         let is_on =
-            |name: &&str| if written[*name].is_null() { Chaos::USUAL.contains(name) } else { written[*name] != "off" };
+            |name: &&str| if json[*name].is_null() { Chaos::USUAL.contains(name) } else { json[*name] != "off" };
         Chaos::USUAL.into_iter().chain(Chaos::ON_REQUEST).filter(is_on).collect()
     }
 
-    /// A notice for a file that switches classes on which are on anyway: its author expects the others to be off.
+    /// Returns a notice listing the default classes that a file does not mention, if it explicitly enables another
+    /// default
+    /// class. Its author probably expects the unmentioned classes to be off.
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
         Chaos::USUAL.iter().find(|class| is_switched_on_in_file(chaos, class))?;
-        let unnamed: Vec<_> = Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()).collect();
-        let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST]
+        let implicit: Vec<_> = Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()).collect();
+        let explicit = [&Chaos::USUAL[..], &Chaos::ON_REQUEST]
             .concat()
             .into_iter()
             .filter(|class| is_switched_on_in_file(chaos, class));
-        let named = named.map(|class| format!("{class:?}")).collect::<Vec<_>>().join(", ");
-        // Whoever gives a class its fields may take them for a model of real failures.
+        let explicit = explicit.map(|class| format!("{class:?}")).collect::<Vec<_>>().join(", ");
+        // A user who configures the fields of a class may mistake them for a model of real failures.
         let has_fields =
             Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));
-        let (field, rates) = if has_fields {
+        let (field, rates_hint) = if has_fields {
             ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`")
         } else {
             ("chaos", "")
         };
-        if unnamed.is_empty() {
+        if implicit.is_empty() {
             return None;
         }
-        Some(format!("also on by default: {}; \"{field}\": [{named}] draws no others{rates}", unnamed.join(", ")))
+        Some(format!(
+            "also on by default: {}; \"{field}\": [{explicit}] draws no others{rates_hint}",
+            implicit.join(", ")
+        ))
     }
 
-    /// The classes of faults that are enabled.
+    /// Returns the enabled fault classes.
     pub fn classes(&self) -> Vec<ChaosClass<'_>> {
         let mut classes = Vec::new();
         macro_rules! class {
@@ -109,7 +115,7 @@ fn is_switched_on_in_file(chaos: &Node, class: &str) -> bool {
     })
 }
 
-/// A class of faults: its name, the selector of its targets, and its durations by field name.
+/// A fault class: its name, the selector of its targets, and its duration distributions by field name.
 pub type ChaosClass<'a> = (&'static str, &'a Selector, Vec<(&'static str, &'a DistSpec<Span>)>);
 
 object! {
@@ -121,15 +127,15 @@ object! {
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
         /// The nodes that may be affected.
         among: Selector = "all",
-        /// Weights of what a crash does to the disk.
+        /// Relative weights of the effects of a crash on the disk.
         disk: DiskWeights = {"kept": 1},
-        /// The share of crashes that are clean shutdowns, which the process announces.
+        /// The fraction of crashes that are clean shutdowns, which the process announces.
         announced: Fraction = 0,
     }
 }
 
 object! {
-    /// Weights of what a crash leaves on disk.
+    /// Relative weights of the effects of a crash on the disk.
     pub struct DiskWeights {
         /// Everything is kept.
         kept: f64 = 0,
@@ -177,19 +183,19 @@ object! {
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
         /// The nodes that may be affected.
         among: Selector = "all",
-        /// Weights of the shapes of a cut.
+        /// Relative weights of the shapes of a network partition.
         shapes: ShapeWeights = {},
     }
 }
 
 object! {
-    /// Weights of the shapes of a cut.
+    /// Relative weights of the shapes of a network partition.
     pub struct ShapeWeights {
-        /// One half is cut from the other.
+        /// The nodes are split into two halves.
         halves: f64 = 1,
-        /// One node is cut from the rest.
+        /// One node is isolated from the rest.
         isolate: f64 = 1,
-        /// Only one direction is cut.
+        /// Only one direction is blocked.
         one_way: f64 = 1,
         /// Two halves, and one node that reaches both.
         bridge: f64 = 1,
@@ -225,7 +231,7 @@ object! {
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
         /// How long a fault lasts.
         for_ "for": DistSpec<Span> = {"exponential": {"mean": "3s"}},
-        /// The nodes and clients that may be affected. Where clients stamp their writes, `"all"` includes them.
+        /// The nodes and clients that may be affected. If clients timestamp their writes, `"all"` includes them.
         among: Selector = "all",
         /// The offset, ahead or behind.
         by: DistSpec<Span> = {"exponential": {"mean": "100ms"}},
@@ -239,7 +245,7 @@ object! {
         every: DistSpec<Span> = {"exponential": {"mean": "10s"}},
         /// The nodes that may be affected.
         among: Selector = "all",
-        /// The share of a node's data that is lost.
+        /// The fraction of a node's data that is lost.
         fraction: Fraction = 1,
     }
 }

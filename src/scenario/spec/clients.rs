@@ -1,4 +1,4 @@
-//! Groups of like sessions that work by chance (`docs/reference/clients.md`).
+//! The `clients` section: groups of identical sessions that issue random operations (see `docs/reference/clients.md`).
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ use crate::workload::config::{ContextRule, Failover, Pick, Spacing};
 object! {
     /// A group of identical sessions that issue random operations.
     pub struct ClientGroup {
-        /// The name of the group; results call its sessions `users/1`, `users/2` and so on.
+        /// The name of the group. In results, its sessions are named `users/1`, `users/2` and so on.
         name: Name,
         /// The number of sessions.
         count: u32 = 1,
@@ -45,16 +45,17 @@ object! {
         operations: OrUnlimited<u64> = "unlimited",
         /// When operations begin.
         arrival: Arrival as WrittenArrival and trace_contents: Option<Arc<TraceContents>>,
-        /// Whether the rows of a trace are spread evenly over their second. Default: only if all times are whole seconds
-        /// and most rows share theirs.
+        /// Whether the rows of a trace are spread evenly within their second. Default: only if all timestamps are whole
+        /// seconds and most rows share a timestamp with another row.
         spread_trace: Option<bool>,
-        /// The operations of a trace begin evenly at this rate, whatever their times. A trace without times needs it.
+        /// Replays a trace evenly at this rate, ignoring its timestamps. Required if the trace has no timestamps.
         trace_rate: Option<Rate>,
-        /// Whether the rows of one client of a trace may overlap, as those of a whole service do. Default: each waits for the last.
+        /// Whether the operations of one client in a trace may overlap, as when that client is an entire service.
+        /// Default: each waits for the previous one.
         trace_overlaps: Option<bool>,
-        /// Which keys the operations use; not with a trace.
+        /// Which keys the operations use; not allowed with a trace.
         keys: KeyChoice = {"uniform": {"count": 1000}},
-        /// Makes `zipf` keys those of YCSB's `zipfian`: a rank among ten billion is hashed onto the keys.
+        /// Makes `zipf` keys behave like YCSB's `zipfian`, which hashes a rank among ten billion onto the keys.
         scrambled: bool = false,
         /// Groups with the same prefix share their keys.
         key_prefix: Name = "k",
@@ -74,38 +75,40 @@ object! {
         context: ContextRule = "last_seen",
         /// Which node receives an operation.
         routing: Routing = "load_balancer",
-        /// How far down the preference list this group's operations go. Default: the cluster's.
+        /// How many nodes of the preference list this group's operations use. Default: the cluster's value.
         n: Option<u32>,
-        /// Responses that a read waits for. Default: the cluster's.
+        /// Responses that a read waits for. Default: the cluster's value.
         r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
-        /// Acknowledgements that a write waits for. Default: the cluster's.
+        /// Acknowledgements that a write waits for. Default: the cluster's value.
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
-        /// The levels among which a policy chooses for each request, in place of `r` and `w`.
+        /// Consistency levels from which a policy chooses for each request, instead of `r` and `w`.
         levels: Option<LevelChoice>,
-        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's value.
         quorum: Option<Quorum>,
         /// Time until the client gives up.
         timeout: OrNever = "2s",
-        /// Further attempts after a failure; a retried write is a new write. An object also says which failures, where and when.
+        /// The number of retries after a failure; a retried write is a new write. An object also sets which failures
+        /// are retried, where and when.
         retries: u32 as WrittenRetries and retry_rule: RetryRule = 0,
-        /// When an unanswered get is also sent to a second node: never, always, after a fixed time, or after a percentile of
-        /// the group's gets, such as `"95p"`.
+        /// When an unanswered get is also sent to a second node: never, always, after a fixed time, or after a
+        /// percentile of
+        /// the group's get latency, such as `"95p"`.
         hedge: Hedge = "never",
         /// How the clients learn that a node is down.
         failures_known: FailuresKnown = "at_once",
-        /// A perfect lock: the group runs one operation at a time.
+        /// Runs the group's operations one at a time, as if under a perfect lock.
         one_at_a_time: bool = false,
     }
     check check_client;
 }
 
 impl ClientGroup {
-    /// A group whose other fields have their defaults.
+    /// Creates a group with default values for all other fields.
     pub fn new(name: Name, arrival: Arrival) -> ClientGroup {
         decoded(&json!({ "name": name.encode(), "arrival": arrival.encode() })).expect("all else has a default")
     }
 
-    /// The `merge` of a scripted update that stands for one of this group.
+    /// Returns the `merge` field of a scripted update that is equivalent to this group's updates.
     pub(crate) fn scripted_merge(&self) -> Option<UpdateMerge> {
         match self.data {
             Data::Set(MergeRule::SetOrSet) => Some(UpdateMerge::OrSet),
@@ -128,12 +131,12 @@ fn check_client(client: &ClientGroup, node: &Node, cx: &mut Errors) {
     }
 }
 
-/// Where the sessions of a group are.
+/// The location of a group's sessions.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Location {
-    /// Dealt over the regions.
+    /// Distributed across the regions.
     Spread,
-    /// `client` delay to every node.
+    /// In no region, with the delay `network.client` to every node.
     Nowhere,
     /// In a region.
     Region(Name),
@@ -177,13 +180,13 @@ choice! {
 }
 
 object! {
-    /// Recorded operations.
+    /// A trace of recorded operations.
     pub struct TraceArrival {
         /// The CSV file, relative to the scenario.
         file: String,
         /// Added to all recorded times; a negative offset skips the start of the trace.
         offset: SignedSpan = "0s",
-        /// How many times faster than recorded.
+        /// The replay speed, as a multiple of the recorded speed.
         speed: f64 = 1,
         /// The trace restarts after this much recorded time.
         period "loop": Option<Span>,
@@ -215,9 +218,9 @@ object! {
     pub struct Phase {
         /// When the phase begins.
         from: Span,
-        /// How long it lasts.
+        /// How long the phase lasts.
         for_ "for": Span,
-        /// The period with which it repeats.
+        /// The interval at which the phase repeats.
         every: Option<Span>,
         /// Multiplies the rate.
         factor: f64,
@@ -243,7 +246,7 @@ choice! {
         latest => Latest(Zipf),
         /// A set of hot keys.
         hot => Hot(HotKeys),
-        /// One key after another.
+        /// Keys are used in sequence.
         sequential => Sequential(KeyCount),
         /// Every write uses a new key.
         new => New,
@@ -253,7 +256,7 @@ choice! {
 }
 
 impl KeyChoice {
-    /// The number of keys; `None` if the keys are listed by name or created during the run.
+    /// Returns the number of keys, or `None` if the keys are listed by name or created during the run.
     pub fn count(&self) -> Option<u32> {
         match self {
             KeyChoice::Uniform(KeyCount { count }) | KeyChoice::Sequential(KeyCount { count }) => Some(*count),
@@ -264,11 +267,11 @@ impl KeyChoice {
     }
 
     /// Sets the number of keys, if the keys are given by a count.
-    pub fn set_count(&mut self, to: u32) {
+    pub fn set_count(&mut self, new_count: u32) {
         match self {
-            KeyChoice::Uniform(KeyCount { count }) | KeyChoice::Sequential(KeyCount { count }) => *count = to,
-            KeyChoice::Zipf(Zipf { count, .. }) | KeyChoice::Latest(Zipf { count, .. }) => *count = to,
-            KeyChoice::Hot(HotKeys { count, .. }) => *count = to,
+            KeyChoice::Uniform(KeyCount { count }) | KeyChoice::Sequential(KeyCount { count }) => *count = new_count,
+            KeyChoice::Zipf(Zipf { count, .. }) | KeyChoice::Latest(Zipf { count, .. }) => *count = new_count,
+            KeyChoice::Hot(HotKeys { count, .. }) => *count = new_count,
             KeyChoice::New | KeyChoice::Only(_) => {}
         }
     }
@@ -293,13 +296,13 @@ object! {
 }
 
 object! {
-    /// A few hot keys that get a large share of the traffic.
+    /// A few hot keys that get a large fraction of the traffic.
     pub struct HotKeys {
         /// The total number of keys.
         count: u32,
         /// How many of them are hot.
         hot: u32,
-        /// The hot keys' share of the traffic.
+        /// The fraction of the traffic that goes to the hot keys.
         share: Fraction,
     }
 }
@@ -322,7 +325,7 @@ object! {
     }
 }
 
-/// A type of values: its word, a description, and the merge rules for siblings by word, the default first.
+/// A data type's keyword, description, constructor and sibling merge rules by keyword. The first rule is the default.
 type DataForm = (&'static str, &'static str, fn(MergeRule) -> Data, &'static [(&'static str, MergeRule)]);
 
 const SET: &str = "set";
@@ -341,17 +344,18 @@ const DATA: [DataForm; 3] = [
 impl Decode for Data {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let (form, fields) = open_choice(node, &DATA.map(|(form, ..)| form), cx)?;
-        let (_, _, data, rules) = DATA.into_iter().find(|(known, ..)| *known == form)?;
+        let (_, _, constructor, rules) = DATA.into_iter().find(|(keyword, ..)| *keyword == form)?;
         cx.within(form, |cx| {
             Fields::open(&fields, &["merge"], cx)?;
             let merge = fields.get("merge").filter(|merge| merge.value != super::Value::Null);
             let rule = merge.map_or(Some(rules[0].1), |merge| cx.within("merge", |cx| decode_word(merge, rules, cx)));
-            rule.map(data)
+            rule.map(constructor)
         })
     }
     fn encode(&self) -> Json {
-        let of = |(_, _, data, rules): &DataForm| rules.iter().position(|(_, rule)| data(*rule) == *self);
-        let found = DATA.iter().find_map(|kind| Some((kind.0, kind.3, of(kind)?)));
+        let rule_index =
+            |(_, _, constructor, rules): &DataForm| rules.iter().position(|(_, rule)| constructor(*rule) == *self);
+        let found = DATA.iter().find_map(|kind| Some((kind.0, kind.3, rule_index(kind)?)));
         match found.expect("every kind is in the table") {
             (form, _, 0) => json!(form),
             (form, rules, rule) => json!({ form: { "merge": rules[rule].0 } }),
@@ -375,7 +379,7 @@ impl Decode for Data {
     }
 }
 
-/// The type of values as a file has it, with the policy that merges a set if it names one.
+/// The file representation of `data`: the data type, and the custom merge policy for sets, if any.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WrittenData(pub Data, pub Option<NamedPolicy>);
 
@@ -407,7 +411,7 @@ choice! {
         load_balancer => LoadBalancer(LoadBalancer),
         /// Sends to a replica of the key.
         ring_aware => RingAware(Polling),
-        /// The client coordinates by itself (Dynamo §6.4). All sessions of a group share one coordinator.
+        /// The client acts as the coordinator (Dynamo §6.4). All sessions of a group share one coordinator.
         client_driven => ClientDriven(Polling),
     }
 }
@@ -425,12 +429,12 @@ object! {
     }
 }
 
-/// Among which nodes a load balancer picks.
+/// The nodes that a load balancer picks from.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Among {
-    /// Those of the session's region; all for a session that is nowhere.
+    /// The nodes in the session's region, or all nodes if its location is `"nowhere"`.
     Near,
-    /// These.
+    /// The selected nodes.
     Of(Selector),
 }
 
@@ -457,10 +461,13 @@ object! {
     pub struct Polling {
         /// How often the client fetches the ring.
         poll: Span = "10s",
-        /// With `"near"` it contacts replicas of its own region, then other nodes there, and never another region.
+        /// With `"near"`, the client contacts replicas in its own region, then other nodes there, and never another
+        /// region.
         among: Reach = "all",
-        /// Which replica it contacts: any; the first of the preference list; one of its rack, else of its region, else of the
-        /// nearest region; or of two random ones among three or more that with fewer open requests of this group.
+        /// Which replica the client contacts: a random one; the first in the preference list; the nearest (same rack,
+        /// then same
+        /// region, then nearest region); or, given three or more, whichever of two random ones has fewer of this
+        /// group's requests in flight.
         order: ReplicaOrder = "random",
     }
 }

@@ -1,4 +1,4 @@
-//! The nodes, the ring, and what is kept where (`docs/reference/cluster.md`).
+//! The `cluster` section: nodes, ring, placement, replication and versioning (see `docs/reference/cluster.md`).
 
 use super::super::containers::{Map, OneOrMany, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, object, words, wrong};
@@ -25,8 +25,9 @@ object! {
         spares: u32 = 0,
         /// The names of the regions (data centers).
         regions: Vec<Name> = ["local"],
-        /// Creates racks `r1`, `r2` and so on; rack j is in region j mod regions, node i in rack i mod racks. Default: one
-        /// per region.
+        /// Creates racks `r1`, `r2` and so on. Rack j is in region j mod regions, and node i is in rack i mod racks.
+        /// Default: one
+        /// rack per region.
         racks: Option<u32>,
         /// The size of one copy of all data, for `nines`, `drill` and runs with a `sample`.
         data: Option<Size>,
@@ -36,7 +37,7 @@ object! {
         placement: Placement = {},
         /// N, R, W and the kind of quorum.
         replication: Replication = {},
-        /// Which replicas a read asks, and for what.
+        /// Which replicas a read contacts, and what it requests from them.
         reads: ReadConfig as WrittenReads and order_policy: Option<NamedPolicy> = {},
         /// How versions of a key are ordered. In version 2 the default is `"dotted"`.
         versioning: Versioning = "vector_clock",
@@ -54,17 +55,19 @@ object! {
         detector: Detector as OrPolicy<Detector> and detector_policy: Option<NamedPolicy> = "local",
         /// Streaming of ranges to their new owners (Dynamo §4.9).
         transfer: Transfer = {},
-        /// What a delete leaves behind.
+        /// Whether deletes leave tombstones, and for how long.
         deletes: Deletes = {"tombstone": {"keep": "forever"}},
         /// Service times and durability.
         storage: Storage = {},
-        /// What a request takes of all processors of a node, divided by its `capacity`. A node takes one request after
-        /// another: each operation that it coordinates, and each read or write as a replica.
+        /// The CPU time of a request when using all processors of a node, divided by the node's `capacity`. A node
+        /// processes
+        /// requests serially: each operation that it coordinates, and each read or write that it serves as a replica.
         cpu: Span = "0s",
     }
     finish finish_cluster;
 }
 
+/// Resolves the hint TTL `"as_tombstones"` to the lifetime of tombstones.
 fn finish_cluster(mut cluster: Cluster) -> Cluster {
     if let (Mechanism::On(hints), Deletes::Tombstone { keep, .. }) = (&mut cluster.hints, cluster.deletes)
         && hints.ttl_follows_tombstones
@@ -77,9 +80,9 @@ fn finish_cluster(mut cluster: Cluster) -> Cluster {
 /// The nodes: a count, or a list of names and objects.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Nodes {
-    /// `n1 … nS`.
+    /// A number of nodes S, named `n1` to `nS`.
     Count(u32),
-    /// One by one.
+    /// An explicit list of nodes.
     List(Vec<NodeEntry>),
 }
 
@@ -102,7 +105,7 @@ impl Decode for Nodes {
     }
 }
 
-/// A node of the list: its name, or an object.
+/// An entry in the node list, written as a name or as an object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEntry(pub NodeSpec);
 
@@ -131,19 +134,19 @@ object! {
         name: Name,
         /// More than 1 creates identical nodes `name1`, `name2` and so on.
         count: u32 = 1,
-        /// Its region.
+        /// The node's region.
         region: Option<Name>,
-        /// Its rack within that region.
+        /// The node's rack within that region.
         rack: Option<Name>,
-        /// Divides its service times; with 0 the node holds no data and only coordinates.
+        /// Divides the node's service times. With 0, the node holds no data and only coordinates.
         capacity: f64 = 1,
-        /// Whether it is a member from the start.
+        /// Whether the node is a member from the start.
         member: bool = true,
     }
 }
 
 impl NodeSpec {
-    /// A member node whose other fields have their defaults.
+    /// Creates a member node with default values for all other fields.
     pub fn new(name: Name) -> NodeSpec {
         NodeSpec { name, count: 1, region: None, rack: None, capacity: 1.0, member: true }
     }
@@ -169,7 +172,7 @@ choice! {
 }
 
 impl Ring {
-    /// How many tokens each node has, and how many partitions there are, where the file says a number.
+    /// Returns the tokens per node and the number of partitions, each if it is configured as a count.
     pub fn counts(&self) -> (Option<u32>, Option<u32>) {
         match self {
             Ring::RandomTokens(ring) => (Some(ring.per_node), None),
@@ -205,7 +208,7 @@ object! {
         per_node: Option<u32>,
         /// The number of partitions of the ring; excludes `per_node`.
         partitions: Option<u32>,
-        /// How partitions are assigned at the start; with `"claimed"` as by Riak, also when members change.
+        /// How partitions are assigned initially. `"claimed"` uses Riak's claim algorithm, also for membership changes.
         assignment: Assignment = "random",
     }
     at_most_one ["per_node", "partitions"];
@@ -218,8 +221,9 @@ object! {
         hash: HashKind = "md5",
         /// Whether a key belongs to the first token at or after it, or strictly after it.
         boundary: Boundary = "at_or_after",
-        /// What a preference list keeps distinct where there are enough; `"regions"` spreads over regions, then racks.
-        /// With `"partitions"` one node may be several replicas or stand-ins, as with Riak's vnodes.
+        /// What the entries of a preference list must differ in, as far as possible; `"regions"` spreads over regions,
+        /// then racks.
+        /// With `"partitions"`, one node may act as several replicas or stand-ins, as with Riak's vnodes.
         spread: Spread = "regions",
         /// Whether nodes get tokens in proportion to their capacity.
         by_capacity: bool = true,
@@ -229,11 +233,11 @@ object! {
 }
 
 words! {
-    /// How the tokens are chosen that a file does not give.
+    /// How tokens are chosen when the file does not list them.
     pub enum TokenChoice {
-        /// Each at a random position.
+        /// Each token has a random position.
         Random = "random",
-        /// So that the nodes of a region have even shares of three copies, as in Cassandra 4 and 5.
+        /// Tokens are allocated to balance ownership within a region for three replicas, as in Cassandra 4 and 5.
         Allocated = "allocated",
     }
 }
@@ -241,7 +245,7 @@ words! {
 object! {
     /// The number of replicas, and how many responses reads and writes wait for.
     pub struct Replication {
-        /// Replicas of a key (the replication factor): in all, or `{"per_region": 3}`.
+        /// The number of replicas of a key (the replication factor): a total, or `{"per_region": 3}`.
         n: u32 as WrittenCopies and per_region: Option<PerRegion> = 3,
         /// Responses that a read waits for: a count, or a level such as `"local_quorum"`.
         r: u32 as WrittenAnswers<u32> and read_level: Option<Level> = 2,
@@ -249,10 +253,11 @@ object! {
         w: u32 as WrittenAnswers<u32> and write_level: Option<Level> = 2,
         /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
-        /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"` it stores a hint
-        /// that does not count, even under a strict quorum.
+        /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"`, stand-ins store
+        /// hints
+        /// that do not count, even under a strict quorum.
         stand_in_acks: Counting = "count",
-        /// Whether the coordinator's own copy counts.
+        /// Whether the coordinator's own replica counts.
         own_ack: Counting = "count",
         /// Whether each node that is receiving a key's range (a pending replica) raises W by one and counts towards it.
         pending: PendingReplicaPolicy = "ignore",
@@ -268,13 +273,14 @@ choice! {
         dotted => Dotted(Dotted),
         /// The latest timestamp wins.
         last_write_wins => LastWriteWins(LastWriteWins),
-        /// A write replaces what it has seen, and of concurrent writes nodes keep the newest: Riak's `allow_mult: false`.
+        /// A write replaces the versions that it has seen, and nodes keep only the newest of concurrent writes, as with
+        /// Riak's `allow_mult: false`.
         newest_sibling => NewestSibling,
     }
 }
 
 impl Versioning {
-    /// Whether each key keeps only the version with the newest timestamp.
+    /// Returns whether each key keeps only the version with the newest timestamp.
     pub(crate) fn keeps_one_version(&self) -> bool {
         matches!(self, Versioning::LastWriteWins(_) | Versioning::NewestSibling)
     }
@@ -283,10 +289,11 @@ impl Versioning {
 object! {
     /// Dynamo's vector clocks.
     pub struct VectorClock {
-        /// A coordinator's next counter is one more than its largest in the stored versions and the context, in the context
-        /// alone, or in their merged clock.
+        /// A coordinator's next counter is one more than its largest counter in the stored versions and the context, in
+        /// the
+        /// context alone, or in their merged clock.
         next: NextCounter = "local_max",
-        /// A clock with more entries than this loses the oldest.
+        /// The oldest entry is dropped from a clock with more entries than this.
         max_entries: OrUnlimited<u32> = 10,
         /// Whether a node that lost its disk takes a new identity in clocks.
         new_id_after_wipe: bool = true,
@@ -304,7 +311,8 @@ object! {
 object! {
     /// Last write wins.
     pub struct LastWriteWins {
-        /// The source of timestamps: the coordinator's clock (`"node"` only increases, `"wall"` can go back), the client's
+        /// The source of timestamps: the coordinator's clock (`"node"` is monotonic, `"wall"` can go backwards), the
+        /// client's
         /// clock, or a Lamport counter.
         clock: StampClock = "node",
         /// The resolution of the clock.
@@ -315,7 +323,7 @@ object! {
 object! {
     /// A key with a chosen position or an initial value.
     pub struct KeySpec {
-        /// The key lies in the first range of this node, so its preference list starts there; excludes `at`.
+        /// Places the key in the first range of this node, so that its preference list starts there; excludes `at`.
         first: Option<Name>,
         /// The position of the key. Default: the key's hash.
         at: Option<Position>,
@@ -325,7 +333,7 @@ object! {
     at_most_one ["first", "at"];
 }
 
-/// A value: one text, or the items of a set.
+/// A stored value: a single string, or the items of a set.
 pub type ItemValue = OneOrMany<String>;
 
 words! {

@@ -1,4 +1,4 @@
-//! Durations and sizes by chance (`docs/reference/distributions.md`).
+//! Probability distributions of durations and sizes (see `docs/reference/distributions.md`).
 
 use std::fmt::Debug;
 
@@ -13,13 +13,13 @@ use crate::kernel::time::Span;
 
 /// The type of a distribution's values: durations or sizes.
 pub trait Quantity: Decode + Clone + Copy + Debug + PartialEq + PartialOrd {
-    /// What the schema calls a distribution of it.
+    /// The suffix of the schema names of distributions over this type.
     const TITLE: &'static str;
-    /// In nanoseconds or bytes.
+    /// Returns the value in nanoseconds or bytes.
     fn amount(self) -> u64;
     /// Creates the quantity from nanoseconds or bytes.
     fn of(amount: u64) -> Self;
-    /// Parses the quantity, or returns why the text is invalid.
+    /// Parses the quantity, or returns an error message.
     fn parse(text: &str) -> Result<Self, String>;
 }
 
@@ -67,17 +67,18 @@ choice! {
         weibull => Weibull(ScaleShape<T>),
         /// Gamma.
         gamma => Gamma(Gamma<T>),
-        /// Draws from one of several distributions.
+        /// Samples from one of several distributions.
         mixture => Mixture(Vec<Part<T>>),
         /// Linear between given quantiles; takes either `points` or `file`.
         quantiles => Quantiles(Quantiles<T>),
-        /// Draws from measured values.
+        /// Samples from measured values.
         samples => Samples(Samples),
         /// Another distribution plus a constant.
         shifted => Shifted(Shifted<T>),
         /// Another distribution times a factor.
         scaled => Scaled(Scaled<T>),
-        /// The fits of the paper on probabilistically bounded staleness; only for delays, knows its legs.
+        /// The fitted distributions from the paper on probabilistically bounded staleness. Only for delays; varies by
+        /// leg (message type).
         published => Published(Published),
         /// A distribution for each leg (message type); `other` covers the rest. Only for delays.
         by_leg => ByLeg(Map<DistSpec<Span>>),
@@ -195,8 +196,9 @@ object! {
 }
 
 impl<T: Quantity> Gamma<T> {
-    /// Whether it is drawn as a normal distribution of the same mean and variance. The cost of a gamma quantile grows with
-    /// the root of the shape, and at this shape the skewness is down to 0.02.
+    /// Returns whether to sample from a normal distribution with the same mean and variance instead. The cost of a
+    /// gamma
+    /// quantile grows with the square root of the shape, and at this threshold the skewness is only 0.02.
     pub(in crate::scenario) fn is_nearly_normal(&self) -> bool {
         self.shape > 10_000.0
     }
@@ -236,7 +238,7 @@ fn check_quantiles<T: Quantity>(value: &Quantiles<T>, node: &Node, cx: &mut Erro
     }
 }
 
-/// Whether points are a quantile function: from 0 to 1, and never falling.
+/// Checks that `points` form a quantile function: fractions increase from 0 to 1, and values never decrease.
 pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), String> {
     let (Some(first), Some(last)) = (points.first(), points.last()) else {
         return Err("no points".into());
@@ -245,7 +247,7 @@ pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), Stri
         return Err(format!("the points must go from 0 to 1 (got {} to {})", first.at.0, last.at.0));
     }
     match points.windows(2).position(|pair| pair[0].at >= pair[1].at || pair[0].value > pair[1].value) {
-        Some(at) => Err(format!("the points must be increasing (point {} is not)", at + 1)),
+        Some(index) => Err(format!("the points must be increasing (point {} is not)", index + 1)),
         None => Ok(()),
     }
 }
@@ -253,9 +255,9 @@ pub fn check_points<T: Quantity>(points: &[QuantilePoint<T>]) -> Result<(), Stri
 /// A point of a quantile function: `[0.99, "20ms"]`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct QuantilePoint<T> {
-    /// Which quantile.
+    /// The cumulative probability.
     pub at: Fraction,
-    /// Its value.
+    /// The value at that probability.
     pub value: T,
 }
 
@@ -318,7 +320,7 @@ object! {
 }
 
 object! {
-    /// A published fit.
+    /// A published latency fit.
     pub struct Published {
         /// The environment whose latencies were fitted.
         fit: Fit,
@@ -332,9 +334,9 @@ words! {
         LnkdSsd = "lnkd_ssd",
         /// LinkedIn, spinning disks.
         LnkdDisk = "lnkd_disk",
-        /// Yammer's Riak, the fit that agrees with its table.
+        /// Yammer's Riak, with the fit that matches the paper's table.
         Ymmr = "ymmr",
-        /// Yammer's Riak, the numbers as printed.
+        /// Yammer's Riak, with the parameters as printed in the paper.
         YmmrAsPrinted = "ymmr_as_printed",
     }
 }

@@ -1,4 +1,4 @@
-//! How clients retry, and how they learn of failures (`docs/stores.md`).
+//! Client driver behaviour: retries and failure detection (see `docs/stores.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -14,13 +14,13 @@ use crate::workload::config::{Jitter, ReplicaOrder, RetryBudgetConfig, RetryTarg
 object! {
     /// Which failures a client retries, where and when.
     pub struct Retries {
-        /// Further attempts at most.
+        /// The maximum number of retries.
         times: u32 = 1,
         /// The outcomes that are retried.
         on: Vec<Outcome> = ["timeout", "too_few_replicas", "no_coordinator"],
-        /// Where a retry goes: where a first attempt might, to the same node, or to one that has not been tried.
+        /// Where a retry is sent: to any node that a first attempt could use, to the same node, or to an untried node.
         to: RetryTarget = "any",
-        /// A wait before each retry.
+        /// The delay before each retry.
         backoff: Mechanism<Backoff> = "off",
         /// A limit on the retries and hedges of the whole group.
         budget: Mechanism<RetryBudget> = "off",
@@ -31,12 +31,13 @@ object! {
 object! {
     /// Exponential backoff.
     spells Backoff {
-        /// The backoff of the first retry; it doubles with each further one.
+        /// The backoff before the first retry; it doubles with each further retry.
         base: Span = "50ms",
-        /// The longest wait.
+        /// The maximum delay.
         cap: Span = "2s",
-        /// The wait is the backoff itself; uniform from half of it, or from zero, up to it; or uniform from `base` to three
-        /// times the last wait.
+        /// The actual delay: the backoff itself; uniform between half the backoff and the backoff; uniform between zero
+        /// and the
+        /// backoff; or uniform between `base` and three times the previous delay.
         jitter: Jitter = "full",
     }
 }
@@ -46,7 +47,7 @@ object! {
     pub struct RetryBudget {
         /// The tokens that each get or put adds.
         ratio: f64 = 0.2,
-        /// The tokens at the start, and at most.
+        /// The initial and maximum number of tokens.
         burst: u32 = 10,
     }
 }
@@ -63,11 +64,11 @@ impl Retries {
     }
 
     fn from_rule(times: u32, RetryRule { on, to, backoff, budget }: RetryRule) -> Retries {
-        let written = |RetryBudgetConfig { deposit, burst }| RetryBudget {
+        let to_budget = |RetryBudgetConfig { deposit, burst }| RetryBudget {
             ratio: deposit as f64 / RetryBudgetConfig::UNITS_PER_TOKEN as f64,
             burst,
         };
-        let budget = budget.map(written).map_or(Mechanism::Off, Mechanism::On);
+        let budget = budget.map(to_budget).map_or(Mechanism::Off, Mechanism::On);
         Retries { times, on, to, backoff: backoff.map_or(Mechanism::Off, Mechanism::On), budget }
     }
 }
@@ -79,7 +80,7 @@ fn check_retries(retries: &Retries, node: &Node, cx: &mut Errors) {
     }
 }
 
-/// Retries as a file has them: their number, or an object with their rule too.
+/// The file representation of `retries`: a count, or an object that also sets the retry rule.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WrittenRetries(pub u32, pub RetryRule);
 
@@ -104,28 +105,29 @@ impl Decode for WrittenRetries {
 choice! {
     /// How clients learn that a node is down.
     pub enum FailuresKnown {
-        /// They always know which nodes they can reach.
+        /// Clients always know which nodes they can reach.
         at_once => AtOnce,
-        /// As drivers do: a killed node refuses a request, which then goes to another node. One that is paused, cut off or
-        /// without power is silent, and requests to it time out.
+        /// Like real drivers: a killed node refuses a request, which is then sent to another node. A node that is
+        /// paused,
+        /// partitioned or powered off does not respond, so requests to it time out.
         by_effects => ByEffects(ByEffects),
     }
 }
 
 object! {
-    /// A driver that learns of failures by their effects.
+    /// A driver that detects failures from refused requests and timeouts.
     pub struct ByEffects {
-        /// How often it tries to reconnect to a node that it has given up.
+        /// How often the driver tries to reconnect to a node that it has marked as down.
         reconnect: Span = "1s",
-        /// When it gives up a silent node: at the first timeout, or as one of these drivers does.
+        /// When an unresponsive node is marked as down: at the first timeout, or as the named driver does.
         driver: DriverKind = "ideal",
     }
 }
 
 words! {
-    /// What a driver does with a node that is silent.
+    /// When a driver marks an unresponsive node as down.
     pub enum DriverKind {
-        /// It gives the node up at the first timeout, as no real driver does.
+        /// At the first timeout, which no real driver does.
         Ideal = "ideal",
         /// The Java driver 4: after 35 s, or when more than 256 requests have timed out. With `two_choices` it also avoids
         /// slow replicas.
@@ -138,7 +140,7 @@ words! {
 }
 
 impl DriverKind {
-    /// How long it waits for a response by default, if it is a real driver.
+    /// Returns the default request timeout of a real driver, or `None` for the ideal one.
     pub(crate) fn timeout(self) -> Option<Span> {
         match self {
             DriverKind::Ideal => None,
@@ -148,10 +150,12 @@ impl DriverKind {
         }
     }
 
-    /// By the defaults of each: a heartbeat follows 30 s of silence, and has a timeout of its own.
+    /// Returns the limits at which the driver marks a node as down, using its default settings: it sends a heartbeat
+    /// after
+    /// 30 s of silence, and the heartbeat has its own timeout.
     pub(crate) fn patience(self, timeout: Option<Span>) -> UnresponsiveLimits {
-        let after = |seconds, more| UnresponsiveLimits {
-            max_silence: Span::from_secs(seconds) + more,
+        let after = |seconds, extra| UnresponsiveLimits {
+            max_silence: Span::from_secs(seconds) + extra,
             ..UnresponsiveLimits::default()
         };
         match self {
@@ -167,11 +171,11 @@ impl DriverKind {
 }
 
 words! {
-    /// Which replicas a client that knows the ring contacts.
+    /// Which replicas a ring-aware client contacts.
     pub enum Reach {
-        /// Those of any region.
+        /// Replicas in any region.
         All = "all",
-        /// Those of its own region.
+        /// Replicas in the client's own region.
         Near = "near",
     }
 }

@@ -1,4 +1,4 @@
-//! Expectations, measuring, and the axes of a sweep (`docs/reference/expectations.md`, `sweep.md`).
+//! The `measure`, `expect` and `sweep` sections (see `docs/reference/expectations.md` and `sweep.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -15,21 +15,21 @@ use crate::kernel::time::Span;
 object! {
     /// How results are measured.
     spells Measure {
-        /// The resolution of the timeline. Unless it is given, it grows so that a run has at most 10 000 rows.
+        /// The resolution of the timeline. If omitted, it is increased as needed to keep a run within 10 000 rows.
         bucket: Span = "1s",
         /// The period over which `imbalanced` compares loads.
         load_window: Span = "30min",
-        /// How far from the mean a node counts as imbalanced.
+        /// How far a node's load may deviate from the mean before it counts as imbalanced.
         load_tolerance: f64 = 0.15,
-        /// The share of keys that must agree for `convergence.time`.
+        /// The fraction of keys whose replicas must agree for `convergence.time`.
         converged_share: f64 as Fraction = 1.0,
-        /// The states per key that the linearizability check may visit.
+        /// The maximum number of states per key that the linearizability check may visit.
         check_budget: u64 = 1000000,
         /// Runs the judge (checker).
         judge: bool = true,
         /// A single run writes `history.jsonl`, as with `run --history`.
         history: bool = false,
-        /// Ends `settle` once nothing is left to settle, as `check` does.
+        /// Ends `settle` early once the cluster has settled, as `check` does.
         until_settled: bool = false,
     }
 }
@@ -49,7 +49,7 @@ object! {
         below: Option<Bounds>,
         /// The metric must be exactly this.
         equals: Option<Bounds>,
-        /// The metric must be near this, as `within` defines.
+        /// The metric must be close to this, with the tolerance `within`.
         close_to: Option<Bounds>,
         /// The tolerance of `close_to`: `"2%"`, a value in the metric's unit, or standard errors such as `"4se"`.
         within: Option<Scalar>,
@@ -73,7 +73,7 @@ object! {
         over: Option<Over>,
         /// The name of a property, or `"all"` for those that the configuration guarantees.
         property: Option<String>,
-        /// With `"break"` a violation must be found, in at least one seed unless `over` asks for more.
+        /// With `"break"`, a violation must be found in at least one seed, or in more if `over` requires it.
         must: Option<Must>,
         /// The id of the claim that this result supports.
         claim: Option<String>,
@@ -83,38 +83,38 @@ object! {
 }
 
 impl Expectation {
-    /// An expectation about a property of this name.
+    /// Creates an expectation about the property `name`.
     pub fn of_property(name: &str, must: Option<Must>) -> Expectation {
-        let plain = decoded(&json!({ "property": name })).expect("everything else has a default");
-        Expectation { must, ..plain }
+        let base = decoded(&json!({ "property": name })).expect("everything else has a default");
+        Expectation { must, ..base }
     }
 
-    /// All bound fields of the expectation, whether or not they are set.
+    /// Returns all bound fields, whether or not they are set.
     pub fn bounds_mut(&mut self) -> [&mut Option<Bounds>; 6] {
         let Expectation { at_least, at_most, above, below, equals, close_to, .. } = self;
         [at_least, at_most, above, below, equals, close_to]
     }
 }
 
-/// Values of a bound: one, or one for each point along an axis (`None` skips).
+/// The value of a bound, or one value for each point of an axis. `None` skips that point.
 pub type Bounds = OneOrMany<Option<Scalar>>;
 
-/// Which settings: an axis's value or label, or several of them.
+/// A filter on settings, which maps each axis to one or more values or labels.
 pub type Where = Map<OneOrMany<Scalar>>;
 
-/// A number, a text or a bool.
+/// A number, string or boolean.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Scalar {
-    /// A number as it was written.
+    /// A number, in its original spelling.
     Number(String),
-    /// A text.
+    /// A string.
     Text(String),
-    /// A bool.
+    /// A boolean.
     Bool(bool),
 }
 
 impl Scalar {
-    /// The value as results and messages write it.
+    /// Formats the value for results and messages.
     pub fn label(&self) -> String {
         match self {
             Scalar::Number(text) | Scalar::Text(text) => text.clone(),
@@ -122,7 +122,7 @@ impl Scalar {
         }
     }
 
-    /// Whether both are the same value: numbers by value, so that `1.0` is `1`.
+    /// Returns whether two values are equal. Numbers are compared numerically, so `1.0` equals `1`.
     pub fn same_as(&self, other: &Scalar) -> bool {
         match (self, other) {
             (Scalar::Number(a), Scalar::Number(b)) => {
@@ -155,7 +155,7 @@ impl Decode for Scalar {
 }
 
 object! {
-    /// What an expectation compares with; omitted fields are the same on both sides.
+    /// The measurement that an expectation compares with; omitted fields are the same on both sides.
     pub struct Versus {
         /// The other metric.
         metric: Option<String>,
@@ -173,7 +173,7 @@ object! {
 }
 
 words! {
-    /// Whether a property holds.
+    /// Whether a property is expected to hold.
     pub enum Must {
         /// No seed may violate it.
         Hold = "hold",
@@ -183,9 +183,9 @@ words! {
 }
 
 object! {
-    /// A share of the seeds.
+    /// A fraction of the seeds.
     pub struct OverShare {
-        /// This share of the seeds must pass: `{"share": 0.99}`.
+        /// The fraction of the seeds that must pass: `{"share": 0.99}`.
         share: Fraction,
     }
 }
@@ -212,7 +212,7 @@ impl Decode for Over {
 }
 
 object! {
-    /// Seeds, and fields that take several values.
+    /// The seeds and the fields to sweep over.
     pub struct Sweep {
         /// A count, starting at `seed`, or a range such as `"1..20"`.
         seeds: Seeds = 1,
@@ -228,11 +228,11 @@ object! {
         name: Name,
         /// The field that varies.
         path: Option<String>,
-        /// Its values.
+        /// The values of that field.
         values: Option<Vec<Scalar>>,
         /// Labelled sets of values, for fields that vary together.
         points: Option<Vec<Point>>,
-        /// The points are no alternatives, but cases that must all pass.
+        /// Treats the points as test cases that must all pass, rather than as alternatives.
         cases: bool = false,
     }
     exactly_one ["path", "points"];

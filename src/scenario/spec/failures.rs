@@ -1,4 +1,4 @@
-//! Failure rates of nodes, racks and regions, and of bursts (`docs/reference/failures.md`).
+//! The `failures` section: failure rates of nodes, racks, regions and bursts (see `docs/reference/failures.md`).
 
 use super::super::containers::OneOrMany;
 use super::super::decode::{object, words};
@@ -12,7 +12,7 @@ use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 
 object! {
-    /// Failures of the initial members, alone and together.
+    /// Independent and correlated failures of the initial members.
     pub struct Failures {
         /// Failures that destroy a node's data.
         disk: Option<DiskFailures>,
@@ -22,11 +22,11 @@ object! {
         rack: Option<OneOrMany<DomainFailures>>,
         /// Failures of all nodes of a region.
         region: Option<OneOrMany<DomainFailures>>,
-        /// Failures of a share of all nodes together.
+        /// Simultaneous failures of a fraction of all nodes.
         burst: Option<OneOrMany<BurstFailures>>,
-        /// How fast an empty node can take its data. Only `nines` reads it.
+        /// The maximum rate at which an empty node receives its data. Only `nines` uses it.
         receiver_limit: Option<f64> as Throttle = "unlimited",
-        /// Another name of `cluster.data`.
+        /// An alias for `cluster.data`.
         data: Option<Size>,
     }
 }
@@ -76,13 +76,13 @@ object! {
 }
 
 object! {
-    /// Failures of a share of all nodes together.
+    /// Simultaneous failures of a fraction of all nodes.
     pub struct BurstFailures {
         /// The mean time between bursts in the cluster.
         mtbf: Option<Span>,
-        /// The bursts in 365 days.
+        /// The annual rate: bursts in 365 days.
         afr: Option<Fraction>,
-        /// The chance that a burst hits a node.
+        /// The probability that a burst affects a given node.
         share: Fraction,
         /// For an outage: the time until the nodes run again, with their data.
         back_after: Option<DistSpec<Span>>,
@@ -109,14 +109,14 @@ pub enum FailureDomain {
     Node,
     Rack,
     Region,
-    /// Each node with this chance.
+    /// Each node fails with this probability.
     Burst(f64),
 }
 
 /// One entry of [`Failures`], of any kind.
 #[derive(Clone, Debug)]
 pub struct FailureEntry<'a> {
-    /// Below `failures`: `disk`, or `rack.1` in a list.
+    /// The path below `failures`, such as `disk`, or `rack.1` for a list item.
     pub name: String,
     pub failure_domain: FailureDomain,
     pub mtbf: Option<Span>,
@@ -126,73 +126,80 @@ pub struct FailureEntry<'a> {
 }
 
 impl FailureEntry<'_> {
-    /// The path of the field that gives the time until the failed nodes are back or replaced.
+    /// Returns the path of the field that holds the time until the failed nodes recover or are replaced.
     pub fn wait_path(&self) -> String {
         format!("failures.{}.{}", self.name, if self.loses_disks { "replaced_after" } else { "back_after" })
     }
 }
 
-/// The members of a field, each with its name.
-fn named<'a, T>(field: &str, members: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
-    match members {
+/// Pairs each item of `field` with its name: `field` for a single item, or `field.INDEX` in a list.
+fn named<'a, T>(field: &str, items: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
+    match items {
         None => Vec::new(),
-        Some(OneOrMany::One(only)) => vec![(field.into(), only)],
-        Some(OneOrMany::Many(many)) => {
-            many.iter().zip(0..).map(|(member, at)| (format!("{field}.{at}"), member)).collect()
+        Some(OneOrMany::One(single)) => vec![(field.into(), single)],
+        Some(OneOrMany::Many(list)) => {
+            list.iter().zip(0..).map(|(item, index)| (format!("{field}.{index}"), item)).collect()
         }
     }
 }
 
 impl Failures {
-    /// For messages that ask for the section.
+    /// An example of the section, for messages that ask the user to add it.
     pub const EXAMPLE: &'static str = r#""failures": {"disk": {"afr": 0.02, "replaced_after": "4h"}}"#;
 
-    /// All kinds of failure, disk failures first.
+    /// Returns all configured failures, starting with disk failures.
     pub fn entries<'a>(&'a self) -> Vec<FailureEntry<'a>> {
-        let mut all = Vec::new();
-        let mut add = |name: &str, failure_domain, mtbf, afr, [back, replaced]: [Option<&'a DistSpec<Span>>; 2]| {
-            let name = name.to_string();
-            let loses_disks = replaced.is_some();
-            all.extend(replaced.or(back).map(|wait| FailureEntry {
-                name,
-                failure_domain,
-                mtbf,
-                afr,
-                loses_disks,
-                wait,
-            }));
-        };
-        if let Some(of) = &self.disk {
-            add("disk", FailureDomain::Node, of.mtbf, of.afr, [None, Some(&of.replaced_after)]);
+        let mut entries = Vec::new();
+        let mut add =
+            |name: &str, failure_domain, mtbf, afr, [back_after, replaced_after]: [Option<&'a DistSpec<Span>>; 2]| {
+                let name = name.to_string();
+                let loses_disks = replaced_after.is_some();
+                entries.extend(replaced_after.or(back_after).map(|wait| FailureEntry {
+                    name,
+                    failure_domain,
+                    mtbf,
+                    afr,
+                    loses_disks,
+                    wait,
+                }));
+            };
+        if let Some(config) = &self.disk {
+            add("disk", FailureDomain::Node, config.mtbf, config.afr, [None, Some(&config.replaced_after)]);
         }
-        if let Some(of) = &self.machine {
-            add("machine", FailureDomain::Node, of.mtbf, of.afr, [Some(&of.back_after), None]);
+        if let Some(config) = &self.machine {
+            add("machine", FailureDomain::Node, config.mtbf, config.afr, [Some(&config.back_after), None]);
         }
-        for (field, failure_domain, members) in
+        for (field, failure_domain, configs) in
             [("rack", FailureDomain::Rack, &self.rack), ("region", FailureDomain::Region, &self.region)]
         {
-            for (name, of) in named(field, members.as_ref()) {
-                add(&name, failure_domain, of.mtbf, of.afr, [of.back_after.as_ref(), of.replaced_after.as_ref()]);
+            for (name, config) in named(field, configs.as_ref()) {
+                add(
+                    &name,
+                    failure_domain,
+                    config.mtbf,
+                    config.afr,
+                    [config.back_after.as_ref(), config.replaced_after.as_ref()],
+                );
             }
         }
-        for (name, of) in named("burst", self.burst.as_ref()) {
-            let waits = [of.back_after.as_ref(), of.replaced_after.as_ref()];
-            add(&name, FailureDomain::Burst(of.share.0), of.mtbf, of.afr, waits);
+        for (name, config) in named("burst", self.burst.as_ref()) {
+            let waits = [config.back_after.as_ref(), config.replaced_after.as_ref()];
+            add(&name, FailureDomain::Burst(config.share.0), config.mtbf, config.afr, waits);
         }
-        all
+        entries
     }
 
-    /// Whether some failure destroys data.
+    /// Returns whether any failure destroys data.
     pub fn loses_disks(&self) -> bool {
         self.entries().iter().any(|entry| entry.loses_disks)
     }
 
-    /// Whether new nodes take the place of failed ones.
+    /// Returns whether failed nodes are replaced by new ones.
     pub fn replaces(&self) -> bool {
         self.disk.as_ref().map_or_else(|| self.loses_disks(), |disk| disk.repair == Repair::Replace)
     }
 
-    /// One action of each kind that the failures may become. They name no nodes.
+    /// Returns one placeholder action, without any nodes, for each kind of action that the failures may cause.
     pub fn actions(&self) -> impl Iterator<Item = Action> {
         let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
         let mut actions = Vec::new();

@@ -1,4 +1,4 @@
-//! Faults and administrators' commands (`docs/reference/script.md`).
+//! The parameters of scripted faults and admin commands (see `docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -21,9 +21,9 @@ object! {
         nodes: Selector,
         /// Whether the disk keeps everything, loses what was not flushed, or loses everything.
         disk: DiskFate = "kept",
-        /// Whether the processes shut down cleanly: they write out their buffers and tell their peers.
+        /// Whether the processes shut down cleanly, flushing their buffers and notifying their peers.
         announced: bool = false,
-        /// Whether the machines lose power. Then nothing refuses a connection, and requests wait for their timeout.
+        /// Whether the machines lose power. Connections are then not refused, so requests wait until they time out.
         silent: bool = false,
     }
     check check_crash;
@@ -53,18 +53,18 @@ object! {
         nodes: Selector,
         /// Only these keys; excludes `fraction`.
         keys: Option<Vec<String>>,
-        /// Only this share of the data.
+        /// Only this fraction of the data.
         fraction: Option<Fraction>,
     }
     at_most_one ["keys", "fraction"];
 }
 
 object! {
-    /// Clients ask for more, or for one key.
+    /// Changes the request rate of clients, or concentrates their requests on one key.
     pub struct LoadChange {
-        /// Multiplies the rates of open clients.
+        /// Multiplies the rates of open-loop clients.
         factor: f64 = 1,
-        /// The share of each group's operations that go to its first key.
+        /// The fraction of each group's operations that go to its first key.
         hot: Fraction = 0,
     }
 }
@@ -106,7 +106,7 @@ object! {
 object! {
     /// A network partition.
     pub struct Cut {
-        /// No message passes from one group to another. A node or client in no group reaches all.
+        /// No message passes between these groups. A node or client that is in no group can reach all of them.
         between: Option<Vec<Selector>>,
         /// The senders of a one-way cut.
         from: Option<Selector>,
@@ -121,8 +121,8 @@ fn check_cut(cut: &Cut, node: &Node, cx: &mut Errors) {
     check_ends(cut.between.as_deref(), cut.from.is_some() == cut.to.is_some(), node, cx);
 }
 
-fn check_ends(between: Option<&[Selector]>, both: bool, node: &Node, cx: &mut Errors) {
-    if !both {
+fn check_ends(between: Option<&[Selector]>, ends_are_paired: bool, node: &Node, cx: &mut Errors) {
+    if !ends_are_paired {
         cx.error(&node.origin, "`from` and `to` must be given together");
     }
     if between.is_some_and(|groups| groups.len() < 2) {
@@ -161,7 +161,7 @@ fn check_link_fault(link: &LinkFault, node: &Node, cx: &mut Errors) {
 }
 
 object! {
-    /// A node joins or leaves by an administrator's command.
+    /// An admin command that makes a node join or leave.
     pub struct Admin {
         /// The node.
         node: Name,
@@ -194,15 +194,15 @@ object! {
     }
 }
 
-/// What becomes of a message in `legs`, per leg: one fate, or one per node at the replica's end.
+/// The `legs` field of an operation: fixed delays or losses for its messages, keyed by leg (message type).
 pub type Legs = Map<LegFates>;
 
-/// The fate of the messages of one leg.
+/// The fixed delay or loss of the messages of one leg.
 #[derive(Clone, Debug, PartialEq)]
 pub enum LegFates {
-    /// Of all of them.
+    /// Applies to all messages of the leg.
     All(Fate),
-    /// By the node at the replica's end.
+    /// Keyed by the node on the replica side of the message.
     ByNode(Map<Fate>),
 }
 

@@ -1,14 +1,14 @@
-//! `cluster.membership.handoff_ticks`.
+//! The field `cluster.membership.handoff_ticks`, which paces partition transfers.
 
 use super::super::decode::object;
 use crate::kernel::time::Span;
 
 object! {
-    /// The pace at which the partitions of a membership change begin to move.
+    /// The rate at which partition transfers start during a membership change.
     pub struct HandoffTicks {
         /// The time between two ticks.
         every: Span = "10s",
-        /// The partitions that begin at each.
+        /// The number of partition transfers that start at each tick.
         partitions: u32 = 8,
     }
 }

@@ -1,4 +1,4 @@
-//! The levels among which a policy chooses for each request of a group.
+//! The `levels` field of a client group: the consistency levels from which a policy chooses for each request.
 
 use serde_json::{Value as Json, json};
 
@@ -10,11 +10,11 @@ use super::policy::NamedPolicy;
 use crate::protocol::policy::ConsistencyLevel;
 
 object! {
-    /// A policy chooses the level of each request.
+    /// Lets a policy choose the consistency level of each request.
     pub struct LevelChoice {
-        /// The counts or named levels that a read may have. Default: the group's R.
+        /// The counts or named levels that a read may use. Default: the group's R.
         r: Option<Vec<ListedLevel>>,
-        /// The counts or named levels that a write may have. Default: the group's W.
+        /// The counts or named levels that a write may use. Default: the group's W.
         w: Option<Vec<ListedLevel>>,
         /// The policy.
         by: NamedPolicy,
@@ -26,22 +26,22 @@ fn check_lists(choice: &LevelChoice, node: &Node, cx: &mut Errors) {
     for (field, list) in [("r", &choice.r), ("w", &choice.w)] {
         let problem = match list.as_deref() {
             Some([]) => "needs at least one level",
-            Some(all) if all.len() > 255 => "has more than 255 levels",
+            Some(levels) if levels.len() > 255 => "has more than 255 levels",
             _ => continue,
         };
         cx.within(field, |cx| cx.error(&node.get(field).unwrap_or(node).origin, problem));
     }
 }
 
-/// A count or a level.
+/// A response count or consistency level that a policy may choose.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ListedLevel(pub Option<u32>, pub Option<Level>);
 
-/// The level that a policy sees when a level is written as a list of needs instead of a name.
+/// The level that a policy sees when a level is written as a list of requirements instead of a name.
 const UNNAMED: ConsistencyLevel = ConsistencyLevel::Named("other");
 
 impl ListedLevel {
-    /// The consistency level as it is passed to a policy.
+    /// Returns the consistency level in the form that is passed to a policy.
     pub fn name(self) -> ConsistencyLevel {
         let named = NAMED.iter().find(|(_, need)| self.1 == Some(Level::single(need.count, need.of)));
         let count = if self.1.is_none() { self.0.map(ConsistencyLevel::Count) } else { None };
@@ -52,8 +52,9 @@ impl ListedLevel {
 impl Decode for ListedLevel {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         let WrittenAnswers(count, level) = WrittenAnswers::decode(node, cx)?;
-        let listed = Some(ListedLevel(count, level)).filter(|listed| listed.name() != UNNAMED);
-        listed.or_else(|| wrong(node, cx, "not a level that a policy can name", "a count, or a name like \"quorum\""))
+        let candidate = Some(ListedLevel(count, level)).filter(|candidate| candidate.name() != UNNAMED);
+        candidate
+            .or_else(|| wrong(node, cx, "not a level that a policy can name", "a count, or a name like \"quorum\""))
     }
     fn encode(&self) -> Json {
         WrittenAnswers(self.0, self.1).encode()

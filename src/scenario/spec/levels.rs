@@ -1,4 +1,4 @@
-//! Copies for each region, and consistency levels (`docs/stores.md`).
+//! Per-region replication factors and consistency levels (see `docs/stores.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -10,23 +10,23 @@ use crate::protocol::config::PendingReplicaPolicy;
 pub use crate::protocol::level::Level;
 use crate::protocol::level::{Count, Need, Scope};
 
-/// The copies of a key in each region.
+/// The number of replicas of a key in each region.
 #[derive(Clone, Debug, PartialEq)]
 pub enum PerRegion {
-    /// So many in every region.
+    /// Every region has this many replicas.
     Each(u32),
-    /// By name; a region that is not named has none.
+    /// Replica counts by region name. Unlisted regions have no replicas.
     Named(Map<u32>),
 }
 
 impl PerRegion {
-    /// The copies in each of these regions.
+    /// Returns the replica count for each of `regions`.
     pub fn of(&self, regions: &[String]) -> Vec<u32> {
-        let copies = |region: &String| match self {
-            PerRegion::Each(copies) => *copies,
-            PerRegion::Named(copies) => copies.get(region).copied().unwrap_or(0),
+        let count_in = |region: &String| match self {
+            PerRegion::Each(count) => *count,
+            PerRegion::Named(counts) => counts.get(region).copied().unwrap_or(0),
         };
-        regions.iter().map(copies).collect()
+        regions.iter().map(count_in).collect()
     }
 }
 
@@ -39,8 +39,8 @@ impl Decode for PerRegion {
     }
     fn encode(&self) -> Json {
         match self {
-            PerRegion::Each(copies) => copies.encode(),
-            PerRegion::Named(copies) => copies.encode(),
+            PerRegion::Each(count) => count.encode(),
+            PerRegion::Named(counts) => counts.encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
@@ -51,12 +51,12 @@ impl Decode for PerRegion {
 object! {
     /// A replication factor for each region, as in Cassandra's `NetworkTopologyStrategy`.
     pub struct RegionalCopies {
-        /// The copies in every region, or by the name of the region.
+        /// The number of replicas in every region, or a map from region name to that number.
         per_region: PerRegion,
     }
 }
 
-/// N as a file has it: a count, or copies for each region. Their sum is worked out when the regions are known.
+/// The file representation of N: a total, or per-region counts. Their sum is computed once the regions are known.
 #[derive(Clone, Debug)]
 pub struct WrittenCopies(pub u32, pub Option<PerRegion>);
 
@@ -69,7 +69,9 @@ impl PartialEq for WrittenCopies {
 impl Decode for WrittenCopies {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => RegionalCopies::decode(node, cx).map(|copies| WrittenCopies(0, Some(copies.per_region))),
+            Value::Map(_) => {
+                RegionalCopies::decode(node, cx).map(|regional| WrittenCopies(0, Some(regional.per_region)))
+            }
             _ => u32::decode(node, cx).map(|n| WrittenCopies(n, None)),
         }
     }
@@ -103,17 +105,18 @@ impl Decode for Count {
 }
 
 object! {
-    /// So many responses of some nodes.
+    /// A required number of responses from a set of nodes.
     spells Need {
-        /// How many: a number, `"quorum"` or `"all"` of the copies that `of` covers.
+        /// The required responses: a number, or a `"quorum"` or `"all"` of the replicas that `of` covers.
         count: Count,
-        /// Whose responses count: any node's; those in the coordinator's region; each region's for itself; owners' and not
-        /// stand-ins'; or, for writes, also hints.
+        /// Which responses count: those from any node; from the coordinator's region; from each region separately; from
+        /// owners but
+        /// not stand-ins; or, for writes, hints as well.
         of: Scope = "any",
     }
 }
 
-/// Cassandra's names of levels.
+/// Cassandra's named consistency levels.
 pub(super) const NAMED: [(&str, Need); 9] = [
     ("one", Need { count: Count::Number(1), of: Scope::Any }),
     ("two", Need { count: Count::Number(2), of: Scope::Any }),
@@ -126,16 +129,17 @@ pub(super) const NAMED: [(&str, Need); 9] = [
     ("any", Need { count: Count::Number(1), of: Scope::HintsToo }),
 ];
 
-/// A need in any of its spellings.
+/// The file representation of a [`Need`]: a count, a level name or an object.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct WrittenNeed(Need);
 
 impl Decode for WrittenNeed {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
-        let named = |text: &str| NAMED.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, need)| *need);
+        let find_named =
+            |text: &str| NAMED.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)).map(|(_, need)| *need);
         let need = match &node.value {
             Value::Number(_) => Need { count: Count::Number(u8::decode(node, cx)?), of: Scope::Any },
-            Value::Text(text) => named(text).or_else(|| decode_word_or(node, &NAMED, "a count", cx))?,
+            Value::Text(text) => find_named(text).or_else(|| decode_word_or(node, &NAMED, "a count", cx))?,
             Value::Map(_) => Need::decode(node, cx)?,
             _ => return wrong(node, cx, "not a level", "a count, a name like \"quorum\", or {\"count\", \"of\"}"),
         };
@@ -161,7 +165,7 @@ impl Decode for Level {
     fn encode(&self) -> Json {
         match self.requirements().map(WrittenNeed).collect::<Vec<_>>() {
             needs if needs.len() == 1 => needs[0].encode(),
-            several => several.encode(),
+            list => list.encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {
@@ -176,7 +180,8 @@ impl Decode for Level {
     }
 }
 
-/// R or W as a file has it: a count, or a level. The count that a level takes is worked out when the copies are known.
+/// The file representation of R or W: a count or a level. A level's count is computed once the replica counts are
+/// known.
 #[derive(Clone, Copy, Debug)]
 pub struct WrittenAnswers<T>(pub T, pub Option<Level>);
 

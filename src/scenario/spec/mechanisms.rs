@@ -1,4 +1,4 @@
-//! How nodes coordinate, repair, gossip and store (`docs/reference/mechanisms.md`).
+//! Configuration of coordination, repair, gossip and storage (see `docs/reference/mechanisms.md`).
 
 use super::super::containers::{Mechanism, OrForever, OrNever, OrUnlimited};
 use super::super::decode::{Decode, Definitions, choice, decode_word_or, object, words, words_schema};
@@ -25,45 +25,50 @@ pub use crate::protocol::config::{
 object! {
     /// Which node coordinates a request, and its timeouts.
     pub struct Coordination {
-        /// Who coordinates a write: any owner; the first healthy node of the preference list; the node that answered the
-        /// preceding read first; the contacted node, even outside the list; or the owner that answers a poll first.
+        /// Which node coordinates a write: any owner; the first healthy node of the preference list; the fastest
+        /// responder to the
+        /// preceding read; the contacted node, even if it is not in the list; or the first owner to respond to a poll.
         write_coordinator: WriteCoordinator = "any_of_list",
-        /// Time until the request fails; `{"get": "5s", "put": "2s"}` has one for each.
+        /// Time until the request fails; `{"get": "5s", "put": "2s"}` sets separate timeouts for reads and writes.
         timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
         /// Time until the next node of the preference list is tried. In version 2 the default grows with the delays.
         peer_timeout: OrNever = "100ms",
         /// Whether a write that conflicts with the stored versions is kept or refused.
         conflicts: Conflicts = "kept",
-        /// What happens if too few nodes seem to be up for R or W: `"at_once"` refuses the operation immediately, `"tried"`
-        /// asks the suspected nodes anyway.
+        /// What happens if too few nodes appear to be up for R or W: `"at_once"` refuses the operation immediately, and
+        /// `"tried"`
+        /// contacts the suspected nodes anyway.
         unavailable: Unavailable = "tried",
         /// Whether requests go to suspected replicas that have no stand-in, or skip them while the others suffice.
         suspects: SuspectPolicy = "asked",
         /// Whether a write goes to each replica in another region, or to one of them, which forwards it.
         remote_writes: RemoteWriteMode = "direct",
-        /// Whether a crashed peer is silent, or refuses a request after one round trip and is suspected for it; with
-        /// `"known"` members also suspect it one message delay after its crash. A paused or cut-off peer is always silent.
+        /// Whether a crashed peer is silent, or refuses a request after one round trip and is then suspected. With
+        /// `"known"`,
+        /// members also suspect it one message delay after the crash. A paused or partitioned peer is always silent.
         crashed_peers: CrashVisibility = "silent",
-        /// Whether a coordinator that is a replica sends a write to the others together with storing it, or stores it first.
+        /// Whether a coordinator that is a replica stores a write in parallel with sending it to the others, or stores
+        /// it first.
         own_copy: LocalWriteOrder = "together",
-        /// How many requests a coordinator takes on.
+        /// Limits the requests that a coordinator admits.
         admission: AdmissionLimits = {},
-        /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
+        /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot start
+        /// in time.
         propagates_deadline: bool = false,
         /// Whether a put fails as soon as too many replicas have reported errors, instead of at its timeout.
         writes_fail_fast: bool = false,
-        /// A put is refused if it would leave its coordinator with more siblings.
+        /// A put is refused if it would leave its coordinator with more siblings than this.
         max_siblings: OrUnlimited<u32> = "unlimited",
     }
 }
 
 impl Coordination {
-    /// The timeout of writes; `timeout` is that of reads.
+    /// Returns the write timeout, which defaults to the read timeout, `timeout`.
     pub(crate) fn timeout_of_puts(&self) -> Option<Span> {
         self.put_timeout.unwrap_or(self.timeout).0
     }
 
-    /// The longer of the two timeouts; `None` if one is never.
+    /// Returns the longer of the read and write timeouts, or `None` if either is `"never"`.
     pub(crate) fn longest_timeout(&self) -> Option<Span> {
         Some(self.timeout.0?.max(self.timeout_of_puts()?))
     }
@@ -79,14 +84,16 @@ object! {
     }
 }
 
-/// The timeout of requests as a file has it, and that of writes if it has one of its own.
+/// The file representation of `coordination.timeout`: the request timeout, and the separate write timeout, if any.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct WrittenTimeouts(pub OrNever, pub Option<OrNever>);
 
 impl Decode for WrittenTimeouts {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match node.value {
-            Value::Map(_) => Timeouts::decode(node, cx).map(|both| WrittenTimeouts(both.get, Some(both.put))),
+            Value::Map(_) => {
+                Timeouts::decode(node, cx).map(|timeouts| WrittenTimeouts(timeouts.get, Some(timeouts.put)))
+            }
             _ => OrNever::decode(node, cx).map(|timeout| WrittenTimeouts(timeout, None)),
         }
     }
@@ -99,14 +106,15 @@ impl Decode for WrittenTimeouts {
 }
 
 object! {
-    /// A throttle that the nodes share, as Cassandra's `hinted_handoff_throttle`.
+    /// A throttle shared by all nodes, like Cassandra's `hinted_handoff_throttle`.
     pub struct SharedThrottle {
-        /// What one owner receives at most: each other node sends to it at this rate divided by their number.
+        /// The maximum rate at which one owner receives hints. Each other node sends at this rate divided by the number
+        /// of other nodes.
         shared: Option<f64> as Throttle,
     }
 }
 
-/// The throttle of hints as a file has it, and whether it is shared.
+/// The file representation of `hints.throttle`: the rate, and whether it is shared by all nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct HintThrottle(pub Option<f64>, pub bool);
 
@@ -125,7 +133,8 @@ impl Decode for HintThrottle {
     }
 }
 
-/// A time, `"never"`, or a word that takes it from another field; and whether it is that word.
+/// Declares a type that is written as a duration, `"never"`, or a keyword that takes the value from another field. The
+/// `bool` is true for the keyword.
 macro_rules! time_or_word {
     ($(#[doc = $doc:literal])+ $name:ident, $word:literal) => {
         $(#[doc = $doc])+
@@ -153,21 +162,21 @@ macro_rules! time_or_word {
 }
 
 time_or_word! {
-    /// The lifetime of hints as a file has it.
+    /// The file representation of `hints.ttl`.
     HintTtl, "as_tombstones"
 }
 
 time_or_word! {
-    /// The longest wait of a request as a file has it.
+    /// The file representation of `storage.queue.expire_after`.
     Expiry, "timeout"
 }
 
 object! {
-    /// Handoff after idleness.
+    /// Delivers hints once their range is idle.
     spells Idle {
-        /// The hints of a range go when it has had no request for a time drawn from this to twice this.
+        /// The hints of a range are delivered once it has had no request for a random time between this and twice this.
         idle: Span,
-        /// Housekeeping of the storage engine restarts that time about this often (± 30 %), as bitcask's merge check does.
+        /// Storage engine housekeeping resets the idle timer about this often (± 30 %), as bitcask's merge check does.
         restarted_every: Option<Span> as OrNever = "never",
     }
 }
@@ -196,29 +205,31 @@ impl Decode for Deliver {
 object! {
     /// Hinted handoff.
     spells Hints {
-        /// Who keeps a hint: a stand-in (fallback node), or the coordinator, which needs a strict quorum and answers no
-        /// read with it.
+        /// Which node stores a hint: a stand-in (fallback node), or the coordinator. The latter requires a strict
+        /// quorum, and does
+        /// not serve reads from its hints.
         holder: HintHolder = "stand_in",
-        /// No hint is made for an owner that has been suspected for longer than this, or whose oldest hint is older.
+        /// No hint is created for an owner that has been suspected for longer than this, or whose oldest hint is older
+        /// than this.
         window: Option<Span> as OrUnlimited<Span> = "unlimited",
         /// How often a node looks for hints to deliver.
         scan_every: Option<Span> as OrNever = "10s",
         /// When hints are delivered: at each scan; also as soon as the owner is seen again; at the second scan that finds
         /// the owner up, as in Cassandra; or with `{"idle": "60s"}` at a scan after their range has been idle, as in Riak.
         deliver: Deliver = "scan",
-        /// Hints wait in a buffer that is flushed this often, and are not delivered before. With 0 there is none.
+        /// Hints are buffered and flushed this often, and cannot be delivered before the flush. 0 disables the buffer.
         flush_every: Span = "0s",
         /// A hint expires after this time; with `"as_tombstones"` after `deletes.tombstone.keep`.
         ttl: Option<Span> as HintTtl and ttl_follows_tombstones: bool = "never",
-        /// Whether a hint replaces the older ones of its key, or all are kept and sent, as from a log.
+        /// Whether a hint replaces older hints for the same key, or all are kept and sent, like a log.
         keeps: HintRetention = "newest",
-        /// The most hints that a node holds.
+        /// The maximum number of hints that a node holds.
         max_per_node: Option<u64> as OrUnlimited<u64> = "unlimited",
         /// How fast a node sends hints; with `{"shared": …}` how fast an owner receives them from all nodes.
         throttle: Option<f64> as HintThrottle and throttle_is_shared: bool = "unlimited",
         /// Whether a restarted node serves reads immediately or waits for its hints.
         recovered_node: RecoveredNode = "serves",
-        /// The longest that a restarted node waits for its hints.
+        /// The maximum time that a restarted node waits for its hints.
         wait_at_most: Span = "5min",
     }
 }
@@ -230,7 +241,7 @@ object! {
         mode: RepairMode = "async",
         /// How long the coordinator waits for late responses.
         wait: Span = "100ms",
-        /// The probability that a read repairs.
+        /// The probability that a read triggers a repair.
         chance: f64 as Fraction = 1.0,
         /// Whether a stand-in whose response lacks a version receives it as a hint for the owner, or is skipped.
         stand_ins: StandIns = "repaired",
@@ -242,10 +253,11 @@ object! {
     spells AntiEntropy {
         /// How often each node starts an exchange.
         every: Option<Span> as OrNever = "1min",
-        /// Whether the peer is chosen at random or round robin. With `"all"` a round is a repair: it makes all owners agree
-        /// on the ranges that the node is first for. With `"one_range"` it compares one range with one peer, as in Riak.
+        /// Whether the peer is chosen at random or round robin. With `"all"`, a round is a repair that synchronizes all
+        /// owners of
+        /// the node's primary ranges. With `"one_range"`, a round compares one range with one peer, as in Riak.
         pairs: Pairs = "random",
-        /// Levels below the root of a range's tree.
+        /// The number of levels below the root of a range's Merkle tree.
         depth: u8 = 10,
         /// How fast keys are sent.
         throttle: Option<f64> as Throttle = "unlimited",
@@ -265,22 +277,24 @@ object! {
         rounds: Rounds = "spread",
         /// Seed nodes, which every node knows. Default: the first node.
         seeds: Option<Vec<Name>>,
-        /// Whether members take the messages of a node that has been replaced, or drop them.
+        /// Whether members accept or drop messages from a node that has been replaced.
         replaced_nodes: ReplacedNodePolicy = "admitted",
-        /// Whether a restarted node trusts members that it has not heard yet, or suspects them until they answer.
+        /// Whether a restarted node trusts members that it has not heard from yet, or suspects them until they respond.
         after_restart: InitialPeerStatus = "trusts",
-        /// How long a restarted node serves its peers before groups of clients can connect to it.
+        /// How long a restarted node serves only its peers before client groups can connect to it.
         admits_clients_after: Span = "0s",
-        /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
-        /// ScyllaDB (`"queued"`) refuses it.
+        /// Whether a join, leave, replace or repair is always executed, or is refused whenever Cassandra (`"checked"`)
+        /// or
+        /// ScyllaDB (`"queued"`) would refuse it.
         commands: AdminCommandPolicy = "forced",
-        /// The longest that a node which stops cleanly waits for its requests in flight. Meanwhile it refuses new ones.
+        /// The maximum time that a node waits for in-flight requests during a clean shutdown. Meanwhile it refuses new
+        /// ones.
         drain_timeout: Span = "0s",
-        /// How long a replacement waits before it announces itself.
+        /// How long a replacement node waits before it announces itself.
         replacement_wait: Span = "0s",
         /// Whether the hints for a node that has left the ring go to the new owners. Otherwise they expire.
         redirects_hints: bool = true,
-        /// Lets only some partitions of a membership change begin to move at a time.
+        /// Limits how many partition transfers of a membership change start at a time.
         handoff_ticks: Mechanism<HandoffTicks> = "off",
     }
 }
@@ -299,13 +313,14 @@ choice! {
         phi => Phi {
             /// A peer is suspected when phi exceeds this.
             threshold: f64 = 8,
-            /// The number of heartbeats remembered.
+            /// The number of recent heartbeats that are kept.
             window: u32 = 1000,
             /// The time between heartbeats.
             heartbeat_every: Span = "1s",
-            /// Longer intervals between heartbeats are left out of their mean.
+            /// Heartbeat intervals longer than this are excluded from the mean interval.
             longest_interval: Option<Span> as OrUnlimited<Span> = "unlimited",
-            /// Whether each member sends its heartbeat to all others, or exchanges all that it knows with a few, as in Cassandra.
+            /// Whether each member sends its heartbeat to all others, or gossips all known heartbeats with a few, as in
+            /// Cassandra.
             heartbeats: HeartbeatMode = "direct",
         },
         /// Each node pings all others, and suspects one that leaves pings unanswered.
@@ -316,8 +331,9 @@ choice! {
             timeout: Span = "2s",
             /// Consecutive unanswered pings that cause suspicion.
             failures: u32 = 10,
-            /// Nodes announce themselves at a restart and this often, and only that clears a suspicion, as in Riak. With
-            /// `"never"` any message does.
+            /// Nodes announce themselves on restart and at this interval, and only an announcement clears a suspicion,
+            /// as in Riak.
+            /// With `"never"`, any message clears it.
             announce_every: Option<Span> as OrNever = "never",
         },
         /// Like `local`, and suspicion is gossiped.
@@ -334,7 +350,7 @@ choice! {
 }
 
 impl Pluggable for Detector {
-    /// The policy states its period when a run is built.
+    /// `every` is a placeholder: the policy supplies its period when a run is built.
     const WITH_POLICY: Detector = Detector::Policy { every: Span::ZERO };
 }
 
@@ -343,22 +359,24 @@ object! {
     spells Transfer {
         /// Whether the source asks the receiver before it sends a range.
         confirm: bool = true,
-        /// How much is sent at a time.
+        /// The amount of data sent per batch.
         batch: u64 as Size = "1MB",
         /// How fast ranges are sent.
         throttle: Option<f64> as Throttle = "unlimited",
-        /// Whether a node that joins becomes an owner when it has received its ranges, or immediately and empty.
+        /// Whether a joining node becomes an owner after it has received its ranges, or immediately and without data.
         joins: JoinMode = "with_data",
         /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
         leftovers: LeftoverPolicy = "handed_over",
-        /// Whether each range of a replaced or dead node is taken from the first owner that offers it, from the nearest live one,
-        /// or from all live ones (of its region, if any).
+        /// Whether each range of a replaced or dead node is streamed from the first owner that offers it, from the
+        /// nearest live
+        /// owner, or from all live owners (in the same region, if there are any).
         sources: StreamSources = "one",
-        /// How long nodes know of a change before they stream for it.
+        /// How long nodes wait after learning of a change before they start streaming.
         wait: Span = "0s",
         /// A joining node that is suspected and has been silent this long gets no more writes, and does not raise W.
         give_up_after: Option<Span> as OrNever = "never",
-        /// Whether a join fails if a node crashes from which it still needs a range, instead of turning to another replica.
+        /// Whether a join fails if a node that it still needs a range from crashes, instead of switching to another
+        /// replica.
         source_crash_fails_join: bool = false,
         /// Whether all running members run a `cleanup` before a leave, if a node has joined.
         cleanup_before_leave: bool = false,
@@ -374,14 +392,16 @@ object! {
         write: DistSpec<Span> = "0s",
         /// Requests that a node serves concurrently.
         workers: OrUnlimited<u32> = 1,
-        /// Whether `workers` and `queue` are those of the node, of each of its partitions, as of Riak's vnodes, or of reads
-        /// and of writes each, as of Cassandra's stages.
+        /// Whether `workers` and `queue` apply per node, per partition (like Riak's vnodes), or separately to reads and
+        /// writes
+        /// (like Cassandra's stages).
         workers_per: WorkersPer = "node",
-        /// The workers for writes with `workers_per` `"stage"`, if they are not as many as `workers`.
+        /// The number of write workers when `workers_per` is `"stage"`, if it differs from `workers`.
         write_workers: Option<OrUnlimited<u32>>,
         /// When requests that wait for a worker are shed.
         queue: Queue = {},
-        /// Writes become durable before they are acknowledged, or periodically, each node at its own phase.
+        /// Whether writes become durable before they are acknowledged, or periodically, with a different phase on each
+        /// node.
         flush: Flush = "before_ack",
         /// A write buffer in memory (Dynamo §6.1).
         buffer: Mechanism<Buffer> = "off",
@@ -389,11 +409,13 @@ object! {
         cache: Mechanism<Cache> = "off",
         /// Limits background work.
         background: Background = "unlimited",
-        /// What a disk reads and writes in all, so that large values take longer. With `sample`, streams take their share.
+        /// The combined read and write throughput of a disk, which makes large values take longer. With `sample`,
+        /// streams use part of it.
         throughput: OrUnlimited<super::Throughput> = "unlimited",
-        /// Whether a node shuts down at the first access that a `disk_error` fails, and restarts when that fault ends.
+        /// Whether a node shuts down when an access first fails due to a `disk_error`, and restarts when that fault
+        /// ends.
         stops_on_error: bool = false,
-        /// Whether a node knows its keys from memory, so that a read of an absent key takes no service time.
+        /// Whether a node keeps its keys in memory, so that reading an absent key takes no service time.
         keys_in_memory: bool = false,
         /// Whether a write or a read repair first reads its key, and so takes both service times.
         reads_before_writes: bool = false,
@@ -403,10 +425,11 @@ object! {
 object! {
     /// When a node sheds reads, writes and repairs that wait for its storage.
     spells Queue {
-        /// A request is refused if so many already wait.
+        /// A request is refused if this many are already queued.
         limit: Option<u32> as OrUnlimited<u32> = "unlimited",
-        /// A request that has waited longer is dropped without a response; `"timeout"` is that of its read or write.
-        /// This also holds while it waits for the CPU.
+        /// A request that has waited longer than this is dropped without a response; `"timeout"` uses its read or write
+        /// timeout.
+        /// This also applies while it waits for the CPU.
         expire_after: Option<Span> as Expiry and expires_at_timeout: bool = "never",
     }
 }
@@ -436,9 +459,9 @@ impl Decode for Flush {
 object! {
     /// A write buffer in memory.
     spells Buffer {
-        /// Objects in the buffer.
+        /// The number of objects that the buffer holds.
         count: u32 = 1000,
-        /// Copies of a write that are written through to disk.
+        /// The number of replicas of a write that are written through to disk.
         durable_copies: u8 = 0,
     }
 }
@@ -446,7 +469,7 @@ object! {
 object! {
     /// A read cache.
     pub struct Cache {
-        /// Objects in the cache.
+        /// The number of objects that the cache holds.
         count: u32 = 1000,
         /// The service time of a cache hit.
         hit: DistSpec<Span> = "50us",
@@ -471,14 +494,14 @@ choice! {
             percentile: f64 as Fraction = 0.99,
             /// The period over which the latency is measured.
             over: Span = "60s",
-            /// The most concurrent slices.
+            /// The maximum number of concurrent slices.
             slices: u32 = 16,
         },
     }
 }
 
 choice! {
-    /// What a delete leaves behind.
+    /// Whether deletes leave tombstones, and for how long.
     spells Deletes {
         /// A delete leaves a tombstone.
         tombstone => Tombstone {
@@ -487,19 +510,19 @@ choice! {
             /// When that time begins: at the delete, or when a read has found the tombstone at all owners, as in Riak.
             from: TombstoneTtlStart = "delete",
         },
-        /// A delete leaves nothing.
+        /// A delete removes the key without leaving a tombstone.
         remove => Remove {},
     }
 }
 
 words! {
-    /// What has workers and a queue of its own.
+    /// The unit that has its own workers and queue.
     pub enum WorkersPer {
         /// The node.
         Node = "node",
-        /// Each of its partitions.
+        /// Each partition of the node.
         Partition = "partition",
-        /// Its reads, and its writes with read repairs and hints. Streams and anti-entropy run beside both.
+        /// One stage for reads, and one for writes, read repairs and hints. Streams and anti-entropy run outside both.
         Stage = "stage",
     }
 }
@@ -537,13 +560,14 @@ words! {
 }
 
 impl Storage {
-    /// Whether an action may end the processes of its nodes: a crash, or a disk error for which they shut down.
+    /// Returns whether `action` may terminate its nodes' processes: a crash, or a disk error with `stops_on_error`.
     pub(crate) fn ends_processes_in(&self, action: &super::Action) -> bool {
         matches!(action, super::Action::Crash(_))
             || self.stops_on_error && matches!(action, super::Action::DiskError(_))
     }
 
-    /// The workers that serve reads and those that serve writes, which are the same without stages. `None` is any number.
+    /// Returns the number of workers for reads and for writes, which are one pool without stages. `None` means
+    /// unlimited.
     pub(crate) fn workers_by_side(&self) -> [Option<u32>; 2] {
         [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |workers| workers.0)]
     }

@@ -1,7 +1,7 @@
-//! The typed model of a scenario: the format field by field, as plain structs and enums.
+//! The typed representation of a scenario file, as plain structs and enums.
 //!
-//! It mirrors what a file says and nothing else: names are names, files are not read, and rules
-//! between fields are elsewhere (`rules`). Each declaration is also the documentation of its fields.
+//! These types only mirror the file: names are not resolved, data files are not read, and cross-field validation is
+//! left to `rules`. The doc comments in the declaration macros become the descriptions in the JSON Schema.
 
 pub(crate) mod admission;
 pub mod chaos;
@@ -63,9 +63,9 @@ object! {
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// The version of this format, which decides the defaults of `versioning`, `peer_timeout` and `untested`.
+        /// The format version, which determines the defaults of `versioning`, `peer_timeout` and `untested`.
         version: Version as WrittenVersion and derives_peer_timeout: bool,
-        /// A base file, whose fields this one changes: objects merge, and lists replace.
+        /// A base file to inherit from. Objects are merged, and lists are replaced.
         extends: Option<String>,
         /// Written by `--test`: marks a regression test, which inherits only the system under test from its base.
         regression: Option<Regression>,
@@ -73,23 +73,25 @@ object! {
         name: Option<Name>,
         /// A one-line description, shown by `list`.
         about: String = "",
-        /// The statements about Dynamo that this file tests, by their ids in the ledger of claims.
+        /// The claims about Dynamo that this file tests, keyed by their ids in the claims ledger.
         claims: Map<Claim> = {},
-        /// The seed that determines all random draws.
+        /// The seed that determines all random choices.
         seed: Seed = 1,
-        /// Written by `shrink`: the digest of its run, if the failure depends on random draws.
+        /// Written by `shrink`: the digest of its run, if the failure depends on random choices.
         digest: Option<Digest>,
         /// The warm-up period, which measurements exclude by default.
         warmup: Span = "0s",
-        /// Clients run from 0 until this time, and chaos heals all its faults here. Required with `clients` or `chaos`.
-        /// An object lets them run until the cluster has recovered.
+        /// Clients run from 0 until this time, when chaos also heals all its faults. Required with `clients` or
+        /// `chaos`.
+        /// Use an object to keep clients running until the cluster has recovered.
         duration: Option<Span> as WrittenDuration and after_recovery: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
-        /// Runs at the real size of `cluster.data`: one simulated key and operation stands for so many. Default: only what
-        /// the file counts exists.
+        /// Simulates the real size of `cluster.data` by sampling: each simulated key and operation represents this many
+        /// real
+        /// ones. Default: only the keys and operations that the file specifies exist.
         sample: Option<u32>,
-        /// Takes the defaults of a real store for `cluster` and `clients`. What the file says overrides them.
+        /// Applies the defaults of a real store to `cluster` and `clients`. Explicit fields override them.
         store: Option<Store> as WrittenStore and expanded_store: Option<Store>,
         /// The nodes and protocol.
         cluster: Cluster,
@@ -99,31 +101,31 @@ object! {
         keys: Map<KeySpec> = {},
         /// Groups of sessions that issue random operations.
         clients: Vec<ClientGroup> = [],
-        /// Operations, faults and commands at set times.
+        /// Scheduled operations, faults and admin commands.
         script: Vec<Step> = [],
-        /// Lets names of nodes in the script stand for places on the preference list of a key.
+        /// Maps node names in the script to positions in the preference list of a key.
         roles: Option<Roles>,
         /// Random faults.
         chaos: Option<Chaos>,
-        /// Failure rates of single nodes. Default: none.
+        /// Failure rates of individual nodes. Default: none.
         failures: Option<Failures>,
-        /// Named intervals to measure in.
+        /// Named measurement intervals.
         windows: Map<Window> = {},
         /// How results are measured.
         measure: Measure = {},
-        /// Numbers to record for each `measure.bucket`, like `"ops.success of region:ap"`.
+        /// Metrics to record for each `measure.bucket`, like `"ops.success of region:ap"`.
         series: Vec<String> = [],
-        /// The table and the figures of the results. Default: rules choose them.
+        /// The table and figures of the results. Default: chosen automatically.
         show: Option<show::Show>,
         /// Expectations (assertions).
         expect: Vec<Expectation> = [],
         /// The verdict on a named property that the workload cannot test. In version 2 the default is `"inconclusive"`.
         untested: UntestedVerdict = "passes",
-        /// Seeds, and fields that take several values.
+        /// The seeds and the fields to sweep over.
         sweep: Sweep = {},
-        /// Written by `import`, for people: the address of the machine that each node stands for.
+        /// Written by `import`, for information only: the address of the machine that each node represents.
         addresses: Map<String> = {},
-        /// Where values come from, by their paths; written by `import` and `fit`. Results name the assumed delays.
+        /// The provenance of values, keyed by path; written by `import` and `fit`. Results list the assumed delays.
         origins: Map<ValueOrigin> = {},
     }
     check origins::check_origins, of origins;
@@ -141,14 +143,15 @@ pub struct Regression {
 object! {
     /// How a regression test depends on its base.
     spells Regression {
-        /// For each client of the test, the group of the base whose levels and other settings it takes.
+        /// Maps each client of the test to the group in the base whose consistency levels and other settings it
+        /// inherits.
         groups: Map<String> = {},
-        /// A hash of the ring that the failure needs. On another ring, a pass is inconclusive.
+        /// A hash of the ring that the failure depends on. On a different ring, a pass is inconclusive.
         ring: Option<Digest>,
     }
 }
 
-/// The parts that nodes play for a key.
+/// Assigns node names to positions in the preference list of a key.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Roles {
@@ -157,28 +160,29 @@ pub struct Roles {
 }
 
 object! {
-    /// The parts that nodes play for a key, by which a script follows the ring.
+    /// Assigns node names to positions in the preference list of a key, so that a script adapts to the ring.
     spells Roles {
-        /// A key of the script.
+        /// A key that the script uses.
         key: String,
-        /// By the name that the script uses: the place of the node, from 1. With copies per region, only nodes in the region of that name count.
+        /// Maps each node name in the script to its position, starting at 1. With per-region replication, only nodes in
+        /// the region of the named node are counted.
         places: Map<u32>,
     }
 }
 
 impl Spec {
-    /// Whether the sweep has an axis of cases.
+    /// Returns whether any sweep axis is marked as `cases`.
     pub(crate) fn has_cases(&self) -> bool {
         self.sweep.axes.iter().any(|axis| axis.cases)
     }
 
-    /// Whether the clients of each region are measured apart, which costs time.
+    /// Returns whether client metrics are recorded per region, which slows down a run.
     pub(crate) fn measures_regions(&self) -> bool {
         self.has_cases() || self.expect.iter().any(|expectation| expectation.region.is_some())
     }
 }
 
-/// The version of a decoded scenario: always 1, since loading writes out the defaults of version 2.
+/// The version of a decoded scenario. It is always 1, because loading makes the defaults of version 2 explicit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version;
 
@@ -198,7 +202,8 @@ impl Decode for Version {
     }
 }
 
-/// The version that a file names, and whether its peer timeout follows the delays. No file sets the latter.
+/// The file representation of `version`, and whether the peer timeout is derived from the delays. A file cannot set
+/// that flag.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct WrittenVersion(Version, bool);
 
@@ -240,8 +245,8 @@ impl Decode for Digest {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         const ALLOWED: &str = "32 hexadecimal digits in quotes";
         from_text(node, cx, "not a digest", ALLOWED, |text| {
-            let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-            let digest = if is_whole { u128::from_str_radix(text, 16).ok() } else { None };
+            let is_valid = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let digest = if is_valid { u128::from_str_radix(text, 16).ok() } else { None };
             digest.map(Digest).ok_or_else(|| format!("not a digest (got {}, allowed {ALLOWED})", node.brief()))
         })
     }
@@ -254,13 +259,13 @@ impl Decode for Digest {
 }
 
 words! {
-    /// The expected verdict on a claim of the ledger.
+    /// The expected verdict on a claim in the ledger.
     pub enum Claim {
-        /// It holds.
+        /// The claim holds.
         Holds = "holds",
-        /// It holds under a condition.
+        /// The claim holds under a condition.
         HoldsIf = "holds_if",
-        /// It does not hold.
+        /// The claim does not hold.
         Fails = "fails",
     }
 }
@@ -270,7 +275,7 @@ object! {
     pub struct Window {
         /// The start of the window.
         from: Span,
-        /// Its end.
+        /// The end of the window.
         to: Span,
     }
 }

@@ -1,4 +1,4 @@
-//! Delays and losses between nodes and clients (`docs/reference/network.md`).
+//! The `network` section: delays and losses between nodes and clients (see `docs/reference/network.md`).
 
 use super::super::containers::OrNever;
 use super::super::containers::{Mechanism, OrUnlimited};
@@ -18,13 +18,13 @@ object! {
     pub struct Network {
         /// One-way delay between two nodes of a region.
         within_region: Delay = {"lognormal": {"median": "250us", "sigma": 0.4}},
-        /// One-way delay between two nodes of a rack. Default: as `within_region`.
+        /// One-way delay between two nodes of a rack. Default: `within_region`.
         within_rack: Option<Delay>,
         /// One-way delay between two regions. Several regions require this field, `round_trips` or `links`.
         between_regions: Option<Delay>,
         /// A table of measured round trips between regions; excludes `between_regions`.
         round_trips: Option<FileRef>,
-        /// One-way delay between a client and the nodes of its region. Default: as `within_region`.
+        /// One-way delay between a client and the nodes of its region. Default: `within_region`.
         client: Option<Delay>,
         /// Overrides for some links.
         links: Vec<Link> = [],
@@ -36,26 +36,29 @@ object! {
         bandwidth: OrUnlimited<Throughput> = "unlimited",
         /// Whether each link delivers messages in order.
         fifo: bool = false,
-        /// Whether what nodes send into a cut is held and delivered after the heal, as by TCP. Otherwise it is lost.
+        /// Whether messages that nodes send during a network partition are buffered and delivered after it heals, as
+        /// with TCP. Otherwise they are lost.
         connections: Mechanism<Connections> = "off",
-        /// How often a node tries to replace a connection that it has given up. Its requests wait for that until their timeout.
+        /// How often a node tries to re-establish a connection that it has dropped. Its requests wait for that until
+        /// they time out.
         reconnect_every: OrNever = "never",
     }
     at_most_one ["between_regions", "round_trips"];
 }
 
 object! {
-    /// How connections retransmit, and when a stalled one is given up and loses what it holds.
+    /// How connections retransmit, and when a stalled connection is dropped along with its buffered messages.
     spells Connections {
-        /// After it has stalled this long. The default is about that of Linux.
+        /// A connection is dropped after stalling for this long. The default is close to that of Linux.
         give_up_after: Span = "15min",
-        /// Whether also as soon as one end suspects the other.
+        /// Whether a stalled connection is also dropped as soon as one end suspects the other.
         give_up_suspects: bool = false,
-        /// Whether messages that are lost at random are retransmitted, also those of clients, so that a loss only costs time.
+        /// Whether randomly lost messages, including those of clients, are retransmitted, so that a loss only adds
+        /// delay.
         recovers_losses: bool = false,
         /// Whether the first retransmission timeout is 200 ms plus the mean round trip, as in Linux, instead of 200 ms.
         adds_round_trip: bool = false,
-        /// Whether a crash that is not `silent` ends the requests that clients have in flight at the node, as timeouts.
+        /// Whether a crash that is not `silent` ends the in-flight client requests at the node. They count as timeouts.
         close_on_crash: bool = false,
     }
 }
@@ -92,12 +95,12 @@ fn check_link(link: &Link, node: &super::super::json::Node, cx: &mut super::supe
         let origin = node.get("between").map_or(&node.origin, |between| &between.origin);
         cx.within("between", |cx| cx.error(origin, "two selectors are needed"));
     }
-    let says_nothing = link.delay.is_none()
+    let is_empty = link.delay.is_none()
         && link.loss.is_none()
         && link.duplicate.is_none()
         && link.bandwidth.is_none()
         && link.fifo.is_none();
-    if says_nothing {
+    if is_empty {
         cx.error(&node.origin, "this link changes nothing (allowed any of delay, loss, duplicate, bandwidth, fifo)");
     }
 }

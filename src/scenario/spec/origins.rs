@@ -1,4 +1,4 @@
-//! Where the values of a scenario come from (`docs/reference/file.md`). No run depends on it.
+//! The `origins` section: the provenance of scenario values (see `docs/reference/file.md`). It does not affect runs.
 
 use super::super::decode::{Decode, words};
 use super::super::errors::{Errors, suggestion};
@@ -9,31 +9,31 @@ use super::{Map, Spec};
 words! {
     /// Where a value comes from.
     pub enum ValueOrigin {
-        /// The user or a configuration file gave it.
+        /// The value was supplied by the user or a configuration file.
         Given = "given",
-        /// It was measured on the real cluster.
+        /// The value was measured on the real cluster.
         Measured = "measured",
-        /// `fit` adjusted it to measured latencies.
+        /// The value was fitted to measured latencies by `fit`.
         Fitted = "fitted",
-        /// It is a guess.
+        /// The value is a guess.
         Assumed = "assumed",
     }
 }
 
-/// The delays that have a default. The others are absent, or follow `network.within_region`.
+/// The delays that have a default. The others default to nothing or to `network.within_region`.
 const DEFAULTED_DELAYS: [&str; 3] = ["network.within_region", "cluster.storage.read", "cluster.storage.write"];
 
 const OTHER_DELAYS: [&str; 5] =
     ["network.within_rack", "network.between_regions", "network.round_trips", "network.client", "network.links"];
 
 impl Spec {
-    /// The origin that the scenario states for the value at a path, or for an object around it.
+    /// Returns the origin declared for `path` or for its nearest ancestor.
     pub(crate) fn origin_of(&self, path: &str) -> Option<ValueOrigin> {
-        let around = self.origins.iter().filter(|(outer, _)| is_within(path, outer));
-        around.max_by_key(|(outer, _)| outer.len()).map(|(_, origin)| *origin)
+        let ancestors = self.origins.iter().filter(|(ancestor, _)| is_within(path, ancestor));
+        ancestors.max_by_key(|(ancestor, _)| ancestor.len()).map(|(_, origin)| *origin)
     }
 
-    /// The paths of the assumed delays, on which all latencies of a setting rest.
+    /// Returns the paths of the assumed delays, on which all latencies of a setting depend.
     pub(crate) fn assumed_delays(&self) -> Vec<&str> {
         let is_delay = |path: &str| {
             DEFAULTED_DELAYS.iter().chain(&OTHER_DELAYS).any(|delay| is_within(path, delay) || is_within(delay, path))
@@ -42,31 +42,32 @@ impl Spec {
         assumed.map(|(path, _)| path).filter(|path| is_delay(path)).collect()
     }
 
-    /// Adds the delays that `tree` leaves at their defaults, if it describes a real cluster: one with a store or with
-    /// origins. In any other scenario the defaults are part of a made-up experiment.
+    /// Marks the delays that `tree` leaves at their defaults as assumed, if it describes a real cluster, that is, if it
+    /// has
+    /// a store or origins. In any other scenario, the defaults are part of a hypothetical experiment.
     pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
-        let says = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
-        if self.expanded_store.is_none() && !says("origins") {
+        let is_set = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
+        if self.expanded_store.is_none() && !is_set("origins") {
             return;
         }
         for path in DEFAULTED_DELAYS {
-            if !says(path) && self.origin_of(path).is_none() {
+            if !is_set(path) && self.origin_of(path).is_none() {
                 self.origins.0.push((path.into(), ValueOrigin::Assumed));
             }
         }
     }
 }
 
-fn is_within(path: &str, outer: &str) -> bool {
-    path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+fn is_within(path: &str, ancestor: &str) -> bool {
+    path.strip_prefix(ancestor).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// Removes the origins that an override of `path` outdates, so that its value counts as given.
+/// Removes the origins that an override of `path` invalidates, so that the new value counts as given.
 pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else {
         return;
     };
-    // Changing only the spread keeps the median, and so the origin.
+    // Changing only the spread leaves the median unchanged, so the origin still applies.
     if path.ends_with(".sigma") {
         return;
     }
@@ -74,7 +75,7 @@ pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
     let mut kept = entries.clone();
     kept.retain(|entry| {
         let canonical = path_lookup::canonical(tree, &entry.name);
-        // One given delay says nothing about the others of `network` or `cluster.storage`.
+        // Overriding one delay says nothing about the other delays in `network` or `cluster.storage`.
         let has_several_delays =
             DEFAULTED_DELAYS.iter().any(|delay| *delay != canonical && is_within(delay, &canonical));
         !(is_within(&canonical, &changed) || is_within(&changed, &canonical) && !has_several_delays)
@@ -86,7 +87,7 @@ pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
     }
 }
 
-/// A misspelled path would leave an assumption unreported.
+/// Reports unknown paths, because a misspelled path would leave an assumption unreported.
 pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Errors) {
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else { return };
     let schema = shared_schema();
@@ -101,13 +102,13 @@ pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Er
 impl Map<ValueOrigin> {
     /// Sets the origin of a path.
     pub(crate) fn set(&mut self, path: &str, origin: ValueOrigin) {
-        match self.0.iter_mut().find(|(known, _)| known == path) {
+        match self.0.iter_mut().find(|(existing, _)| existing == path) {
             Some((_, stored)) => *stored = origin,
             None => self.0.push((path.into(), origin)),
         }
     }
 
-    /// The override that writes these origins.
+    /// Returns the path and value of an override that sets these origins.
     pub(crate) fn as_override(&self) -> (String, String) {
         ("origins".into(), self.encode().to_string())
     }
@@ -119,12 +120,12 @@ mod tests {
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
-    /// The assumed delays of each setting, or the errors.
-    fn assumed(fields: &str, set: &[(&str, &str)]) -> Result<Vec<String>, Errors> {
+    /// Loads a scenario and returns the assumed delays of each setting.
+    fn assumed(fields: &str, overrides: &[(&str, &str)]) -> Result<Vec<String>, Errors> {
         let text =
             format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3, "storage": {{ "write": "0s" }} }}{fields} }}"#);
-        let set: Vec<_> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-        let loaded = load(&Memory::new("a.json", &text), &set)?;
+        let overrides: Vec<_> = overrides.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
+        let loaded = load(&Memory::new("a.json", &text), &overrides)?;
         Ok(loaded.settings.iter().map(|setting| setting.spec.assumed_delays().join(" ")).collect())
     }
 

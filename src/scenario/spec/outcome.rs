@@ -1,4 +1,4 @@
-//! What must come out of a step (`docs/reference/script.md`).
+//! The `expect` field of a script step: its expected result (see `docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -17,7 +17,7 @@ object! {
     pub struct StepExpect {
         /// How the operation ends. Default: `ok`.
         outcome: Option<Outcome>,
-        /// The values that a `get` returns, in any order; `[]` is not found.
+        /// The values that a `get` returns, in any order; `[]` means not found.
         values: Option<Vec<ItemValue>>,
         /// The versions that a `get` returns.
         versions: Option<Vec<VersionSpec>>,
@@ -29,7 +29,7 @@ object! {
         coordinator: Option<Name>,
         /// Whether a `get` is stale.
         stale: Option<bool>,
-        /// `inspect` of a key: the replicas that hold each value, without stand-ins.
+        /// `inspect` of a key: the number of replicas that hold each value, excluding stand-ins.
         copies: Option<Map<u32>>,
         /// `inspect` of a key: what each node holds.
         holders: Option<Map<Vec<ItemValue>>>,
@@ -61,22 +61,22 @@ fn check_version(version: &VersionSpec, node: &Node, cx: &mut Errors) {
     let Some(dot) = &version.dot else { return };
     let parts = dot.split_once(':');
     if parts.is_none_or(|(name, count)| parse_name(name).is_err() || count.parse::<u64>().is_err()) {
-        let place = node.get("dot").unwrap_or(node);
-        cx.within("dot", |cx| wrong::<()>(place, cx, "not a dot", "a node and a count like \"A:2\""));
+        let field = node.get("dot").unwrap_or(node);
+        cx.within("dot", |cx| wrong::<()>(field, cx, "not a dot", "a node and a count like \"A:2\""));
     }
 }
 
-/// How long an operation takes: exactly, or within bounds.
+/// The expected latency of an operation, as an exact value or a range.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct LatencyBound {
-    /// At least so long.
+    /// The inclusive lower bound.
     pub at_least: Option<Span>,
-    /// At most so long.
+    /// The inclusive upper bound.
     pub at_most: Option<Span>,
 }
 
 impl LatencyBound {
-    /// A bound that requires exactly this duration.
+    /// Creates a bound that requires exactly this duration.
     pub fn exactly(span: Span) -> LatencyBound {
         LatencyBound { at_least: Some(span), at_most: Some(span) }
     }
@@ -113,31 +113,31 @@ impl Decode for LatencyBound {
 
 /// Reports expectations that do not apply to this kind of action.
 pub(super) fn check_expect(expect: &StepExpect, action: &Action, node: &Node, cx: &mut Errors) {
-    let operation = action.is_operation();
-    let get = matches!(action, Action::Get(_));
-    let of_key = matches!(action, Action::Inspect(inspect) if inspect.key.is_some());
-    let of_node = matches!(action, Action::Inspect(inspect) if inspect.node.is_some());
+    let is_operation = action.is_operation();
+    let is_get = matches!(action, Action::Get(_));
+    let inspects_key = matches!(action, Action::Inspect(inspect) if inspect.key.is_some());
+    let inspects_node = matches!(action, Action::Inspect(inspect) if inspect.node.is_some());
     let table = [
-        ("outcome", expect.outcome.is_some(), operation, "operations"),
-        ("values", expect.values.is_some(), get, "`get`"),
-        ("versions", expect.versions.is_some(), get, "`get`"),
-        ("context", expect.context.is_some(), operation, "operations"),
-        ("latency", expect.latency.is_some(), operation, "operations"),
-        ("coordinator", expect.coordinator.is_some(), operation, "operations"),
-        ("stale", expect.stale.is_some(), operation, "operations"),
-        ("copies", expect.copies.is_some(), of_key, "`inspect` of a key"),
-        ("holders", expect.holders.is_some(), of_key, "`inspect` of a key"),
-        ("hints", expect.hints.is_some(), of_key, "`inspect` of a key"),
-        ("list", expect.list.is_some(), of_key, "`inspect` of a key"),
-        ("members", expect.members.is_some(), of_node, "`inspect` of a node"),
-        ("suspects", expect.suspects.is_some(), of_node, "`inspect` of a node"),
+        ("outcome", expect.outcome.is_some(), is_operation, "operations"),
+        ("values", expect.values.is_some(), is_get, "`get`"),
+        ("versions", expect.versions.is_some(), is_get, "`get`"),
+        ("context", expect.context.is_some(), is_operation, "operations"),
+        ("latency", expect.latency.is_some(), is_operation, "operations"),
+        ("coordinator", expect.coordinator.is_some(), is_operation, "operations"),
+        ("stale", expect.stale.is_some(), is_operation, "operations"),
+        ("copies", expect.copies.is_some(), inspects_key, "`inspect` of a key"),
+        ("holders", expect.holders.is_some(), inspects_key, "`inspect` of a key"),
+        ("hints", expect.hints.is_some(), inspects_key, "`inspect` of a key"),
+        ("list", expect.list.is_some(), inspects_key, "`inspect` of a key"),
+        ("members", expect.members.is_some(), inspects_node, "`inspect` of a node"),
+        ("suspects", expect.suspects.is_some(), inspects_node, "`inspect` of a node"),
     ];
-    for (name, given, allowed, of) in table {
-        if given && !allowed {
-            let place = node.get("expect").and_then(|expect| expect.get(name)).unwrap_or(node);
+    for (name, is_set, is_allowed, applies_to) in table {
+        if is_set && !is_allowed {
+            let field = node.get("expect").and_then(|expect| expect.get(name)).unwrap_or(node);
             cx.within("expect", |cx| {
                 cx.within(name, |cx| {
-                    cx.error(&place.origin, format!("applies only to {of} (the action is `{}`)", action.name()))
+                    cx.error(&field.origin, format!("applies only to {applies_to} (the action is `{}`)", action.name()))
                 })
             });
         }

@@ -1,4 +1,5 @@
-//! How a file names a user's policy: as one more form of a choice, `"policy:NAME"` or `{"policy:NAME": {parameters}}`.
+//! References to user-defined policies, written as an extra variant: `"policy:NAME"` or `{"policy:NAME":
+//! {parameters}}`.
 
 use std::collections::BTreeSet;
 
@@ -13,22 +14,22 @@ use super::{Action, Scalar, Spec};
 
 const PREFIX: &str = "policy:";
 
-/// A policy by its name. Whether the program has it is checked with the files that a scenario names.
+/// A reference to a policy by name. Whether it is registered is checked together with the scenario's data files.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamedPolicy {
-    /// The name under which it was registered.
+    /// The name under which the policy was registered.
     pub name: Name,
-    /// Its parameters.
+    /// The parameters passed to the policy.
     pub parameters: Map<Scalar>,
 }
 
 impl NamedPolicy {
-    /// The policy's variant name in a scenario, which is also its step in a path.
+    /// Returns the policy's variant name in a scenario, which is also its segment in a path.
     pub fn form(&self) -> String {
         format!("{PREFIX}{}", self.name)
     }
 
-    /// The name and the parameters, if a value is spelled as a policy.
+    /// Returns the name and parameters if `node` is a policy reference.
     pub(super) fn parts(node: &Node) -> Option<(&str, Option<&Node>)> {
         let (form, parameters) = match &node.value {
             Value::Text(form) => (form, None),
@@ -70,27 +71,29 @@ impl Decode for NamedPolicy {
 }
 
 impl Spec {
-    /// The names of the policies that it uses.
+    /// Returns the names of all policies that the scenario uses.
     pub fn policy_names(&self) -> BTreeSet<&str> {
-        let of_groups = self.clients.iter().map(|group| &group.merge_policy);
-        let of_steps = self.script.iter().filter_map(|step| match &step.action {
+        let group_policies = self.clients.iter().map(|group| &group.merge_policy);
+        let step_policies = self.script.iter().filter_map(|step| match &step.action {
             Action::Update(update) => Some(&update.merge_policy),
             _ => None,
         });
-        let all =
-            [&self.cluster.order_policy, &self.cluster.detector_policy].into_iter().chain(of_groups).chain(of_steps);
-        let of_levels = self.clients.iter().flat_map(|group| &group.levels).map(|levels| &levels.by);
-        all.flatten().chain(of_levels).map(|policy| &*policy.name).collect()
+        let policies = [&self.cluster.order_policy, &self.cluster.detector_policy]
+            .into_iter()
+            .chain(group_policies)
+            .chain(step_policies);
+        let level_policies = self.clients.iter().flat_map(|group| &group.levels).map(|levels| &levels.by);
+        policies.flatten().chain(level_policies).map(|policy| &*policy.name).collect()
     }
 }
 
-/// A built-in choice that a user's policy may replace.
+/// A built-in option that can be replaced by a user-defined policy.
 pub trait Pluggable: Decode + Sized {
-    /// The value of the choice while a policy stands in its place.
+    /// The placeholder value used when a policy replaces the option.
     const WITH_POLICY: Self;
 }
 
-/// A choice as a file has it: one of its own forms, or a policy.
+/// The file representation of a [`Pluggable`] option: a built-in variant or a policy.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OrPolicy<T>(pub T, pub Option<NamedPolicy>);
 

@@ -1,4 +1,4 @@
-//! Whom reads ask, and for what (`docs/stores.md`).
+//! The field `cluster.reads`: replica selection, hedging and digest reads (see `docs/stores.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -17,29 +17,33 @@ mod written {
     use super::*;
 
     object! {
-        /// Which replicas a read asks, and for what.
+        /// Which replicas a read contacts, and what it requests from them.
         pub struct Reads {
-            /// How many replicas are asked at first: all, as many as R needs, or at least this many. Another is asked in the
-            /// place of one that fails or exceeds `peer_timeout`.
+            /// How many replicas are contacted initially: all, as many as R requires, or at least this many. If one
+            /// fails or exceeds
+            /// `peer_timeout`, another is contacted instead.
             ask: Fanout = "all",
             /// Which replicas are preferred.
             order: ReadOrder as OrPolicy<ReadOrder> and policy: Option<NamedPolicy> = "list",
-            /// When one replica more is asked (speculative retry): never, always, after a fixed time, or after a percentile of
-            /// the coordinator's reads, such as `"99p"`.
+            /// When one more replica is contacted (speculative retry): never, always, after a fixed time, or after a
+            /// percentile of
+            /// the coordinator's read latency, such as `"99p"`.
             hedge: Hedge = "never",
             /// Whether one replica sends the value and the others its hash. If they differ, all send the value in a second round.
             digests: bool = false,
-            /// Whether the response "not found" counts towards R; or the read waits for values; or it waits until a majority has
-            /// not found the key (Riak's `notfound_ok` and `basic_quorum`).
+            /// Whether a "not found" response counts towards R, the read waits for values, or it waits until a majority
+            /// has not found
+            /// the key (Riak's `notfound_ok` and `basic_quorum`).
             not_found: NotFoundPolicy = "counts",
-            /// Whether another replica is asked for one that responds with an error, or a read that is left with too few of
-            /// those asked ends as `refused`.
+            /// Whether another replica is contacted when one responds with an error, or the read ends as `refused` once
+            /// too few of the
+            /// contacted replicas remain.
             on_error: ReadErrorPolicy = "another",
         }
     }
 }
 
-/// Reads as a file has them, with the policy of their order if it names one.
+/// The file representation of `cluster.reads`, including the custom ordering policy, if any.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WrittenReads(pub ReadConfig, pub Option<NamedPolicy>);
 
@@ -83,61 +87,65 @@ impl Decode for Fanout {
 }
 
 choice! {
-    /// The order in which reads prefer replicas. Suspected ones are always last.
+    /// The order in which reads prefer replicas. Suspected replicas are always last.
     spells ReadOrder {
-        /// That of the preference list.
+        /// The order of the preference list.
         list => List {},
-        /// The coordinator itself, its rack, its region, then other regions by their round trip.
+        /// The coordinator itself, its rack, its region, then other regions by round-trip time.
         nearest => Nearest {},
-        /// Random, for each read.
+        /// A random order for each read.
         random => Random {},
-        /// Like `nearest`, unless the median latencies of recent reads speak against it: Cassandra's dynamic snitch.
+        /// Like `nearest`, unless the median latencies of recent reads differ enough, as with Cassandra's dynamic
+        /// snitch.
         latency => Latency {
-            /// Replicas are sorted by latency when one is slower by this share than the one that could have its place.
+            /// Replicas are sorted by latency when one is slower by this fraction than the replica that could take its
+            /// position.
             badness: f64 = 1,
             /// How often the medians are computed.
             every: Span = "100ms",
             /// How often all samples are cleared.
             reset: Span = "10min",
-            /// Samples are rounded down to this.
+            /// Samples are rounded down to a multiple of this.
             tick: Span = "1ms",
             /// Whether a replica is timed from the start of the read, so that the wait before a speculative retry counts against it.
             from_start: bool = false,
         },
-        /// The replicas with the fewest unanswered reads of this coordinator first; ties at random.
+        /// Replicas with the fewest outstanding reads from this coordinator come first; ties are broken at random.
         least_outstanding => LeastOutstanding {},
-        /// For each place the better of two random replicas, by the same count.
+        /// Each position goes to whichever of two random replicas has fewer outstanding reads.
         two_choices => TwoChoices {},
     }
     apart Policy;
 }
 
 object! {
-    /// A delay that follows a percentile of the sender's reads. It is half of the timeout until there are samples.
+    /// A delay that tracks a percentile of the sender's read latency. It is half the timeout until there are samples.
     spells HedgePercentile {
-        /// The percentile, as a share.
+        /// The percentile, as a fraction.
         percentile: f64 as Fraction = 0.99,
-        /// The shortest delay.
+        /// The minimum delay.
         at_least: Span = "0s",
-        /// The longest delay.
+        /// The maximum delay.
         at_most: Option<Span> as OrUnlimited<Span> = "unlimited",
         /// How often the delay is computed.
         every: Span = "5s",
         /// The weight of a sample halves in this time.
         half_life: Span = "60s",
-        /// Whether a sample is a whole read, or its longest round trip to a replica; then the delay begins at `at_least`.
+        /// Whether a sample is the latency of a whole read, or its longest round trip to a replica. In the latter case,
+        /// the delay starts at `at_least`.
         of: HedgeSamples = "reads",
-        /// Whether the run begins with the delay of a slow read, as in a cluster that has been running. A restarted node never does.
+        /// Whether the run starts with the delay of a slow read, as in a warmed-up cluster. This never applies to a
+        /// restarted node.
         warm: bool = false,
     }
 }
 
 const HEDGES: [(&str, Hedge); 2] = [("never", Hedge::Never), ("always", Hedge::Always)];
 
-/// The share of `99p` or `99.9p`, as Cassandra's tables have it.
+/// Parses a percentile in the notation of Cassandra's tables, such as `99p` or `99.9p`, into a fraction.
 fn percentile_of(text: &str) -> Option<f64> {
     let percent = text.strip_suffix(['p', 'P'])?;
-    format!("{percent}e-2").parse().ok().filter(|share| (0.0..=1.0).contains(share))
+    format!("{percent}e-2").parse().ok().filter(|fraction| (0.0..=1.0).contains(fraction))
 }
 
 impl Decode for Hedge {
@@ -158,7 +166,7 @@ impl Decode for Hedge {
             Hedge::Never => json!("never"),
             Hedge::Always => json!("always"),
             Hedge::After(delay) => delay.encode(),
-            Hedge::Percentile(rules) => rules.encode(),
+            Hedge::Percentile(config) => config.encode(),
         }
     }
     fn schema(defs: &mut Definitions) -> Json {

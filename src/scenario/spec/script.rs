@@ -1,4 +1,4 @@
-//! Steps: what happens at a set time (`docs/reference/script.md`).
+//! The `script` section: scheduled operations, faults and admin commands (see `docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -20,28 +20,30 @@ use crate::protocol::config::Quorum;
 use crate::workload::config::ContextRule;
 
 object! {
-    /// An operation, fault or command at a set time.
+    /// A scheduled operation, fault or admin command.
     pub struct Step {
         /// Lets `after`, `context`, windows and paths refer to the step.
         name: Option<Name>,
         /// When the step runs.
         at: Option<Span>,
-        /// The step runs when that step's operation is answered or times out, or when its fault ends. An object waits
-        /// for the recovery from it.
+        /// Runs this step when the named step's operation completes or times out, or when its fault ends. Use an object
+        /// to wait
+        /// until the cluster has recovered from it.
         after: Option<Name> as WrittenAfter and awaits_recovery: bool,
         /// A delay added to `after`.
         plus: Option<DistSpec<Span>>,
-        /// How long a fault lasts; not for `wipe`. Default: to the end of the run; a crash until `restart`.
+        /// How long a fault lasts; not allowed for `wipe`. Default: until the end of the run or, for a crash, until
+        /// `restart`.
         for_ "for": Option<Span>,
         /// Repeats a fault or a repair.
         repeat: Option<Repeat>,
-        /// A fault hits its nodes or racks one after another.
+        /// Applies a fault to its nodes or racks one after another.
         in_turn: Option<InTurn>,
-        /// A scripted client. Naming it creates it; it cannot be a group of `clients`.
+        /// The name of a scripted client, which is created on first use. It cannot be a group in `clients`.
         client: Option<Name>,
         /// Reuses the random delays of another operation, such as `users/2#17`.
         draws: Option<String>,
-        /// The outcomes of the coordinator's random choices.
+        /// Fixes the outcomes of the coordinator's random choices.
         picks: Option<Picks>,
         /// The expected result of an operation or an `inspect`.
         expect: Option<StepExpect>,
@@ -53,13 +55,13 @@ object! {
 }
 
 object! {
-    /// What a coordinator chooses where its configuration leaves that to chance.
+    /// Fixed outcomes for choices that a coordinator would otherwise make at random.
     pub struct Picks {
-        /// The replicas that a read prefers, in order, if `reads.order` is random or follows their speed.
+        /// The replicas that a read prefers, in order, if `reads.order` is random or depends on their speed.
         asks: Vec<Name> = [],
         /// The nodes that a write is forwarded or relayed to, in order of preference.
         forwards_to: Vec<Name> = [],
-        /// Whether a read repairs, if `read_repair.chance` is between 0 and 1. Default: drawn.
+        /// Whether a read triggers a repair, if `read_repair.chance` is between 0 and 1. Default: random.
         read_repair: Option<bool>,
     }
 }
@@ -67,24 +69,24 @@ object! {
 /// The category of an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum ActionKind {
-    /// A client asks for it.
+    /// A client request.
     Operation,
-    /// Something goes wrong.
+    /// An injected fault.
     Fault,
-    /// An administrator changes the members.
+    /// An admin command that changes the membership.
     Command,
-    /// A look inside, a restart, a round of background work.
+    /// Any other action, such as an inspection, a restart or a round of background work.
     Other,
 }
 
 macro_rules! actions {
     ($( $(#[doc = $doc:literal])+ $field:ident => $variant:ident($ty:ty), $kind:ident; )+) => {
-        /// What a step does: each form is a field of the step.
+        /// The action of a step. In a file, each variant is a field of the step.
         #[derive(Clone, Debug, PartialEq)]
         pub enum Action { $( $(#[doc = $doc])+ $variant($ty), )+ }
 
         impl Action {
-            /// The fields, one of which a step has.
+            /// The field names of all actions. A step has exactly one of them.
             pub(in crate::scenario) const NAMES: &[&str] = &[$( stringify!($field) ),+];
 
             fn decode_form(fields: &Fields<'_>, cx: &mut Errors) -> Option<Action> {
@@ -102,7 +104,7 @@ macro_rules! actions {
 
             const FIELDS: &[Field] = &[$( Field::of::<Option<$ty>>(stringify!($field), &[$($doc),+], None) ),+];
 
-            /// The field's name.
+            /// Returns the action's field name in a scenario file.
             pub fn name(&self) -> &'static str {
                 match self { $( Action::$variant(_) => stringify!($field), )+ }
             }
@@ -151,18 +153,19 @@ actions! {
     replace => Replace(Replace), Command;
     /// Runs one round of a background task now.
     run => Run(RunTask), Other;
-    /// Nodes delete the keys that they hold and do not own, whether the owners have them or not.
+    /// Nodes delete the keys that they hold but do not own, whether or not the owners have them.
     cleanup => Cleanup(NodesOnly), Other;
-    /// Nodes repair, one after another: all owners of their ranges come to agree, as by `nodetool repair --full`.
+    /// Nodes run a repair one after another, which synchronizes all owners of their ranges, like `nodetool repair
+    /// --full`.
     repair => Repair(RepairRanges), Other;
     /// The replication factor changes on all nodes; no data moves.
     replicate => Replicate(Replicate), Other;
-    /// Clients ask for more, or for one key.
+    /// Changes the request rate of clients, or concentrates their requests on one key.
     load => Load(LoadChange), Fault;
 }
 
 impl Step {
-    /// A step without a name, at a set time.
+    /// Creates an unnamed step that runs `action` at time `at`.
     pub fn at(at: Span, action: Action) -> Step {
         Step {
             name: None,
@@ -182,36 +185,36 @@ impl Step {
     }
 }
 
-/// What operations have in common, as the file says it.
+/// A borrowed view of the fields that all scripted operations share.
 pub struct Operation<'a> {
-    /// Of which key.
+    /// The key to read or write.
     pub key: &'a String,
     /// The node that the client contacts.
     pub via: &'a Option<Name>,
-    /// How far down the list it goes.
+    /// How many nodes of the preference list the operation uses.
     pub n: &'a Option<u32>,
-    /// Answers it waits for.
+    /// The number of responses that a read waits for.
     pub r: &'a Option<u32>,
-    /// Acks it waits for.
+    /// The number of acknowledgements that a write waits for.
     pub w: &'a Option<u32>,
-    /// The level of its read, in the place of `r`.
+    /// The read consistency level, which replaces `r`.
     pub read_level: Option<Level>,
-    /// The level of its write, in the place of `w`.
+    /// The write consistency level, which replaces `w`.
     pub write_level: Option<Level>,
-    /// Whether stand-ins take part.
+    /// Whether the quorum is sloppy or strict.
     pub quorum: &'a Option<Quorum>,
-    /// Until the client gives up.
+    /// The client's timeout.
     pub timeout: &'a Option<OrNever>,
-    /// Requests to all other nodes are lost.
+    /// The nodes that its requests reach. Requests to all other nodes are lost.
     pub reaches: &'a Option<Vec<Name>>,
-    /// Exact fates of its messages.
+    /// Fixed delays or losses for the operation's messages.
     pub legs: &'a Option<Legs>,
-    /// What it carries, if it only writes.
+    /// The causal context to send. Only puts and deletes have one.
     pub context: Option<&'a PutContext>,
 }
 
 impl Action {
-    /// The common fields of the action, if it is a client operation.
+    /// Returns the common fields if the action is a client operation.
     pub fn operation(&self) -> Option<Operation<'_>> {
         Some(match self {
             Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches, legs }) => {
@@ -238,7 +241,7 @@ impl Action {
         })
     }
 
-    /// The keys that it names, apart from selectors.
+    /// Returns the keys that the action names, excluding keys in selectors.
     pub fn keys(&self) -> &[String] {
         match self {
             Action::Inspect(inspect) => inspect.key.as_slice(),
@@ -247,22 +250,22 @@ impl Action {
         }
     }
 
-    /// Whether the action is a client operation.
+    /// Returns whether the action is a client operation.
     pub fn is_operation(&self) -> bool {
         self.kind() == ActionKind::Operation
     }
 
-    /// Whether the action is a fault.
+    /// Returns whether the action is a fault.
     pub fn is_fault(&self) -> bool {
         self.kind() == ActionKind::Fault
     }
 
-    /// Whether it is a fault or an administrator's command, which disturbs a cluster as faults do.
+    /// Returns whether the action is a fault or a membership command, which disrupts a cluster as a fault does.
     pub fn disturbs(&self) -> bool {
         matches!(self.kind(), ActionKind::Fault | ActionKind::Command)
     }
 
-    /// Whether some nodes get no answer at all from others while the action lasts.
+    /// Returns whether the action makes some nodes completely unresponsive to others while it lasts.
     pub(crate) fn is_outage(&self) -> bool {
         use Action::*;
         match self {
@@ -273,7 +276,7 @@ impl Action {
         }
     }
 
-    /// Whether the action is a fault that can have a duration.
+    /// Returns whether the action is a fault that can have a duration.
     pub fn may_last(&self) -> bool {
         self.is_fault() && !matches!(self, Action::Wipe(_))
     }
@@ -282,25 +285,25 @@ impl Action {
 fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     let action = &step.action;
     let origin = |name: &str| node.get(name).map_or(&node.origin, |field| &field.origin);
-    let mut misplaced = |name: &str, given: bool, reason: &str| {
-        if given {
+    let mut reject_if = |name: &str, is_invalid: bool, reason: &str| {
+        if is_invalid {
             cx.within(name, |cx| cx.error(origin(name), format!("{reason} (the action is `{}`)", action.name())));
         }
     };
-    misplaced("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
+    reject_if("for", step.for_.is_some() && !action.may_last(), "only a fault with a duration can have `for`");
     let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
-    misplaced("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
-    let is_of_nodes = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
-    let takes_turns = step.in_turn.is_some();
+    reject_if("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
+    let is_node_fault = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
+    let is_rolling = step.in_turn.is_some();
     let is_wipe = matches!(action, Action::Wipe(_));
-    let only = "only a crash, pause, slow, disk_error or wipe can take turns";
-    misplaced("in_turn", takes_turns && !is_of_nodes && !is_wipe, only);
-    misplaced("in_turn", takes_turns && is_of_nodes && step.for_.is_none(), "requires `for`, the length of a turn");
-    misplaced("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
-    misplaced("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
-    misplaced("picks", step.picks.is_some() && !action.is_operation(), "only an operation has a coordinator");
+    let unsupported = "only a crash, pause, slow, disk_error or wipe can take turns";
+    reject_if("in_turn", is_rolling && !is_node_fault && !is_wipe, unsupported);
+    reject_if("in_turn", is_rolling && is_node_fault && step.for_.is_none(), "requires `for`, the length of a turn");
+    reject_if("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
+    reject_if("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
+    reject_if("picks", step.picks.is_some() && !action.is_operation(), "only an operation has a coordinator");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
-    misplaced("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has a result to expect");
+    reject_if("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has a result to expect");
     if step.plus.is_some() && step.after.is_none() {
         cx.within("plus", |cx| cx.error(origin("plus"), "requires `after`"));
     }
@@ -320,7 +323,7 @@ object! {
     pub struct Repeat {
         /// The time from one start to the next.
         every: Span,
-        /// The total number of times.
+        /// The total number of occurrences.
         times: u32,
     }
 }
@@ -338,17 +341,19 @@ object! {
 object! {
     /// A new replication factor.
     pub struct Replicate {
-        /// Replicas of a key from now on, as `cluster.replication.n`.
+        /// The new number of replicas of a key, in the format of `cluster.replication.n`.
         n: u32 as WrittenCopies and per_region: Option<PerRegion>,
     }
 }
 
 impl Replicate {
-    /// N, and the copies in each of these regions.
+    /// Returns N and the replica count for each of `regions`. The list is empty without per-region replication.
     pub(crate) fn copies(&self, regions: &[String]) -> (u32, Vec<u32>) {
         match &self.per_region {
             None => (self.n, Vec::new()),
-            Some(copies) => (copies.of(regions).into_iter().fold(0, u32::saturating_add), copies.of(regions)),
+            Some(per_region) => {
+                (per_region.of(regions).into_iter().fold(0, u32::saturating_add), per_region.of(regions))
+            }
         }
     }
 }
@@ -360,11 +365,11 @@ object! {
         key: String,
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Responses that the read waits for. Default: the cluster's.
+        /// Responses that the read waits for. Default: the cluster's value.
         r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
-        /// How far down the preference list the operation goes. Default: the cluster's.
+        /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
-        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's value.
         quorum: Option<Quorum>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
@@ -385,11 +390,11 @@ object! {
         value: ItemValue,
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Acknowledgements that the write waits for. Default: the cluster's.
+        /// Acknowledgements that the write waits for. Default: the cluster's value.
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
-        /// How far down the preference list the operation goes. Default: the cluster's.
+        /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
-        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's value.
         quorum: Option<Quorum>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
@@ -397,7 +402,8 @@ object! {
         reaches: Option<Vec<Name>>,
         /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
-        /// The context that it carries: `"last_seen"`, `"last_read"`, `"none"`, or that of a named step.
+        /// The causal context to send: `"last_seen"`, `"last_read"`, `"none"`, or the name of a step whose context is
+        /// used.
         context: PutContext = "last_seen",
     }
     check check_legs, of legs;
@@ -410,11 +416,11 @@ object! {
         key: String,
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Acknowledgements that the write waits for. Default: the cluster's.
+        /// Acknowledgements that the write waits for. Default: the cluster's value.
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
-        /// How far down the preference list the operation goes. Default: the cluster's.
+        /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
-        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's value.
         quorum: Option<Quorum>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
@@ -422,7 +428,8 @@ object! {
         reaches: Option<Vec<Name>>,
         /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
-        /// The context that it carries: `"last_seen"`, `"last_read"`, `"none"`, or that of a named step.
+        /// The causal context to send: `"last_seen"`, `"last_read"`, `"none"`, or the name of a step whose context is
+        /// used.
         context: PutContext = "last_seen",
     }
     check check_legs, of legs;
@@ -431,9 +438,9 @@ object! {
 fn check_legs(legs: &Option<Legs>, node: &Node, cx: &mut Errors) {
     for name in legs.iter().flat_map(Map::names) {
         if Leg::named(name).is_none() {
-            let place = node.get("legs").unwrap_or(node);
+            let field = node.get("legs").unwrap_or(node);
             let hint = super::super::errors::suggestion(name, Leg::ALL.iter().map(|leg| leg.name()));
-            cx.within("legs", |cx| cx.within(name, |cx| cx.error(&place.origin, format!("unknown leg{hint}"))));
+            cx.within("legs", |cx| cx.within(name, |cx| cx.error(&field.origin, format!("unknown leg{hint}"))));
         }
     }
 }
@@ -451,15 +458,15 @@ object! {
         merge: Option<UpdateMerge> as OrPolicy<Option<UpdateMerge>> and merge_policy: Option<NamedPolicy>,
         /// The node that the client contacts. Default: picked by a load balancer.
         via: Option<Name>,
-        /// Responses that the read waits for. Default: the cluster's.
+        /// Responses that the read waits for. Default: the cluster's value.
         r: Option<u32> as WrittenAnswers<Option<u32>> and read_level: Option<Level>,
-        /// Acknowledgements that the write waits for. Default: the cluster's.
+        /// Acknowledgements that the write waits for. Default: the cluster's value.
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
-        /// How far down the preference list the operation goes. Default: the cluster's.
+        /// How many nodes of the preference list the operation uses. Default: the cluster's value.
         n: Option<u32>,
-        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        /// Whether the quorum is sloppy or strict. Default: the cluster's value.
         quorum: Option<Quorum>,
         /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
         legs: Option<Legs>,
@@ -488,12 +495,12 @@ impl Pluggable for Option<UpdateMerge> {
     const WITH_POLICY: Self = None;
 }
 
-/// What a scripted write carries.
+/// The causal context that a scripted write sends.
 #[derive(Clone, Debug, PartialEq)]
 pub enum PutContext {
-    /// As groups of clients do.
+    /// The context is chosen by a rule, as for client groups.
     Rule(ContextRule),
-    /// The context that came back with this step's answer.
+    /// The context returned by the named step.
     Step(Name),
 }
 

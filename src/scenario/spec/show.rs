@@ -1,4 +1,4 @@
-//! What a scenario says of its own table and figures (`docs/reference/show.md`).
+//! The `show` section: a scenario's own table and figures (see `docs/reference/show.md`).
 
 use super::super::containers::OneOrMany;
 use super::super::decode::object;
@@ -7,25 +7,26 @@ use super::distribution::FileRef;
 use super::expect::{Scalar, Where};
 
 object! {
-    /// The numbers and figures that the scenario is about.
+    /// The metrics and figures to present in the results.
     pub struct Show {
         /// The columns of the table, like `"get.latency.p99 in before"`.
         metrics: Vec<String> = [],
-        /// The figures that lead the report.
+        /// The figures at the top of the report.
         figures: Vec<ShowFigure> = [],
-        /// `LABEL=STYLE` for each label that has its own colour, mark or dashes in all figures, like `"hedged=green,square"`.
+        /// `LABEL=STYLE` rules that set a label's colour, marker or dash pattern in all figures, like
+        /// `"hedged=green,square"`.
         style: Option<OneOrMany<String>>,
-        /// The `width` of each of the `figures` that gives none.
+        /// The default `width` of the `figures`.
         width: Option<String>,
-        /// The `height` of each that gives none, except tables.
+        /// The default `height` of the figures, except tables.
         height: Option<String>,
-        /// The `font_size` of each that gives none.
+        /// The default `font_size` of the figures.
         font_size: Option<String>,
-        /// Whether those that do not say leave title and notes to a caption.
+        /// Whether figures omit their title and notes by default, leaving them to a caption.
         no_title: Option<bool>,
-        /// Whether those that do not say keep their text as text.
+        /// Whether figures keep their text as text by default.
         text: Option<bool>,
-        /// The `format` of each that gives none, except tables.
+        /// The default `format` of the figures, except tables.
         format: Option<String>,
     }
 }
@@ -33,19 +34,20 @@ object! {
 object! {
     /// A figure. Its fields are the options of `plot`.
     pub struct ShowFigure {
-        /// The stem of its files.
+        /// The stem of the figure's file names.
         name: Option<Name>,
         /// A built-in figure, instead of `y`.
         figure: Option<String>,
-        /// The numbers on the vertical axis. Those with the same unit share a panel.
+        /// The metrics on the vertical axis. Metrics with the same unit share a panel.
         y: Option<OneOrMany<String>>,
-        /// An axis, a number, `time`, `region`, `client`, `node` or `window`. Default: the axis with the most values.
+        /// A sweep axis, a metric, `time`, `region`, `client`, `node` or `window`. Default: the axis with the most
+        /// values.
         x: Option<String>,
-        /// A line for each value of this axis, or for each `region`, `client`, `node` or `window`.
+        /// Draws a line for each value of this axis, or for each `region`, `client`, `node` or `window`.
         by: Option<String>,
-        /// Only what was measured in this window.
+        /// Uses only measurements from this window.
         window: Option<Name>,
-        /// Only the settings with these values.
+        /// Uses only the settings with these values.
         where_ "where": Option<Where>,
         /// The percentile of a built-in figure: 50, 99 or 99.9.
         percentile: Option<Scalar>,
@@ -55,23 +57,23 @@ object! {
         x_axis: Option<String>,
         /// The scale or limits of the vertical axis, like `"log"`.
         y_axis: Option<String>,
-        /// Whether marks are medians of the runs, whatever the kind of their metric.
+        /// Whether points are medians over the runs, regardless of the kind of metric.
         medians: Option<bool>,
-        /// Whether a distribution is drawn as its tail, and not as its CDF.
+        /// Whether a distribution is drawn as its tail rather than as its CDF.
         tail: Option<bool>,
-        /// `bars`, `heatmap` or `table`. Default: marks and lines.
+        /// `bars`, `heatmap` or `table`. Default: markers and lines.
         kind: Option<String>,
-        /// Each number is divided by that of the setting with these values.
+        /// Divides each value by that of the setting with these axis values.
         baseline: Option<Where>,
         /// Tables of points to draw as curves.
         reference: Option<OneOrMany<FileRef>>,
-        /// The width on paper, like `"84mm"`.
+        /// The printed width, like `"84mm"`.
         width: Option<String>,
-        /// The height on paper.
+        /// The printed height.
         height: Option<String>,
         /// The size of the smallest text, like `"8pt"`.
         font_size: Option<String>,
-        /// Whether title and notes are left to a caption.
+        /// Whether the title and notes are omitted, leaving them to a caption.
         no_title: Option<bool>,
         /// Whether an SVG file keeps its text as text.
         text: Option<bool>,
@@ -81,18 +83,20 @@ object! {
 }
 
 impl Show {
-    /// A figure with what it leaves open taken from here. A table has formats of its own, and the height of its rows.
+    /// Returns `figure` with its unset fields filled in from the section's defaults. Tables inherit neither `format`
+    /// nor
+    /// `height`, because they have their own formats and their rows determine their height.
     pub(crate) fn completed(&self, figure: &ShowFigure, is_table: bool) -> ShowFigure {
-        let written = figure.clone();
-        let of_drawing = |default: &Option<String>| if !is_table { default.clone() } else { None };
+        let explicit = figure.clone();
+        let unless_table = |default: &Option<String>| if !is_table { default.clone() } else { None };
         ShowFigure {
-            width: written.width.or(self.width.clone()),
-            height: written.height.or(of_drawing(&self.height)),
-            font_size: written.font_size.or(self.font_size.clone()),
-            no_title: written.no_title.or(self.no_title),
-            text: written.text.or(self.text),
-            format: written.format.or(of_drawing(&self.format)),
-            ..written
+            width: explicit.width.or(self.width.clone()),
+            height: explicit.height.or(unless_table(&self.height)),
+            font_size: explicit.font_size.or(self.font_size.clone()),
+            no_title: explicit.no_title.or(self.no_title),
+            text: explicit.text.or(self.text),
+            format: explicit.format.or(unless_table(&self.format)),
+            ..explicit
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Times that depend on a recovery: of a step, of its turns, and of the end of the load (`docs/reference/script.md`).
+//! Timing that depends on cluster recovery: `after`, `in_turn` and `duration` (see `docs/reference/script.md`).
 
 use serde_json::{Value as Json, json};
 
@@ -12,12 +12,12 @@ use crate::kernel::time::Span;
 object! {
     /// The moment at which the cluster has recovered from a step.
     pub struct AfterRecovery {
-        /// The step is over, its nodes are trusted again, and no hint for it is left.
+        /// The step to wait for: until it has ended, its nodes are trusted again, and no hints for it remain.
         recovered: Name,
     }
 }
 
-/// `after` as a file has it: a step, and whether its recovery is awaited.
+/// The file representation of `after`: a step name, and whether to wait for recovery from that step.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WrittenAfter(pub Option<Name>, pub bool);
 
@@ -43,16 +43,16 @@ impl Decode for WrittenAfter {
 }
 
 object! {
-    /// Load until the cluster has recovered.
+    /// Keeps clients running until the cluster has recovered.
     pub struct UntilRecovered {
-        /// Clients go on for this long when all steps are over and the cluster has recovered from them.
+        /// Clients continue for this long after all steps have ended and the cluster has recovered from them.
         after_recovery: Span,
-        /// Clients stop at this time of the run in any case.
+        /// Clients stop at this time at the latest.
         at_most: Span,
     }
 }
 
-/// `duration` as a file has it: the latest end of the load, and how long the load outlasts the recovery.
+/// The file representation of `duration`: the latest end of the load, and how long the load continues after recovery.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WrittenDuration(pub Option<Span>, pub Option<Span>);
 
@@ -79,17 +79,18 @@ impl Decode for WrittenDuration {
 }
 
 object! {
-    /// A fault hits its nodes one after another.
+    /// A rolling fault, which affects its nodes one after another.
     pub struct InTurn {
-        /// Whether one node is hit at a time, or those of one rack.
+        /// Whether the fault affects one node or one rack at a time.
         by: TurnBy = "node",
-        /// From the end of one turn to the next: until the cluster has recovered, or a duration.
+        /// The wait between the end of one turn and the start of the next: until the cluster has recovered, or a
+        /// duration.
         wait: TurnWait = "recovered",
     }
 }
 
 words! {
-    /// What a turn hits.
+    /// The unit that a rolling fault affects at a time.
     pub enum TurnBy {
         /// One node.
         Node = "node",
@@ -98,7 +99,7 @@ words! {
     }
 }
 
-/// The pause between two turns; `None` lasts until the cluster has recovered.
+/// The wait between two turns of a rolling fault. `None` waits until the cluster has recovered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TurnWait(pub Option<Span>);
 

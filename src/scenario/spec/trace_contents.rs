@@ -1,4 +1,4 @@
-//! What the trace of a group holds. No scenario says this; it is filled in when the trace is read.
+//! A summary of a client group's trace. It is not part of the scenario file, and is filled in when the trace is read.
 
 use std::sync::Arc;
 
@@ -14,14 +14,14 @@ use super::clients::{Arrival, Mix};
 #[non_exhaustive]
 pub struct TraceContents {
     pub(crate) rows: usize,
-    /// The rows of each kind.
+    /// The number of rows for each kind of operation.
     pub(crate) operations: Mix,
     pub(crate) names_clients: bool,
-    /// `None` if they are too many to compare with those of other clients.
+    /// The keys in the trace, or `None` if there are too many to compare with the keys of other clients.
     pub(crate) keys: Option<Vec<String>>,
 }
 
-/// `arrival` as a file has it, which is without the contents of a trace.
+/// The file representation of `arrival`, which never includes the trace summary.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct WrittenArrival(pub Arrival, pub Option<Arc<TraceContents>>);
 

@@ -1,4 +1,4 @@
-//! The form `percentiles` of a distribution. It becomes `quantiles` when it is read.
+//! The `percentiles` form of a distribution, which is converted to `quantiles` during decoding.
 
 mod curve;
 mod straight_pieces;
@@ -19,18 +19,18 @@ pub(in crate::scenario) use straight_pieces::straight_piece_warning;
 
 const FIELDS_MAX: usize = 200;
 
-/// The percentiles that may be given. The curve reaches somewhat further.
+/// The range of percentiles that a file may specify. The curve extends somewhat beyond it.
 const FRACTIONS: std::ops::RangeInclusive<f64> = 0.0001..=0.999_999;
 
 #[derive(PartialEq)]
 pub(in crate::scenario) struct Percentiles<T> {
-    /// At least two, in ascending order, with values above 0.
+    /// At least two points, in ascending order, with positive values.
     points: Vec<QuantilePoint<T>>,
     min: T,
     max: T,
 }
 
-/// The fraction that a field such as `p99.9`, `p999` or `max` stands for.
+/// Parses a field name such as `p99.9`, `p999` or `max` into a fraction.
 fn fraction_of(name: &str) -> Option<f64> {
     let fraction = parse_named_quantile(&name.replace('_', "."))?.to_f64();
     if !FRACTIONS.contains(&fraction) && fraction != 0.0 && fraction != 1.0 {
@@ -43,7 +43,8 @@ fn percent(fraction: f64) -> f64 {
     (fraction * 1e9).round() / 1e7
 }
 
-/// The one spelling of a field, without the dot that would split a path. Any other name stays as it is.
+/// Returns the canonical spelling of a field name, which has no dot because that would split a path. Unknown names are
+/// returned unchanged.
 pub(in crate::scenario) fn field_name(name: &str) -> String {
     match fraction_of(name) {
         None => name.into(),
@@ -67,7 +68,7 @@ fn decode_field<T: Quantity>(entry: &Entry, cx: &mut Errors) -> Option<QuantileP
     Some(QuantilePoint { at: Fraction(fraction), value })
 }
 
-/// The points of all fields, with `min` and `max`, in ascending order.
+/// Decodes all fields, including `min` and `max`, into points in ascending order.
 fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<QuantilePoint<T>>> {
     let mut decoded = Vec::new();
     for entry in entries.iter().filter(|entry| entry.node.value != Value::Null) {
@@ -91,7 +92,7 @@ fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<
 }
 
 impl<T: Quantity> Percentiles<T> {
-    /// From ascending points, of which those at 0 and 1 are `min` and `max`.
+    /// Creates the distribution from ascending points. Points at 0 and 1 give `min` and `max`.
     fn new(points: &[QuantilePoint<T>]) -> Result<Percentiles<T>, &'static str> {
         let is_inner = |point: &QuantilePoint<T>| FRACTIONS.contains(&point.at.0) && point.value.amount() > 0;
         let inner: Vec<_> = points.iter().copied().filter(is_inner).collect();
@@ -107,22 +108,25 @@ impl<T: Quantity> Percentiles<T> {
             );
         }
         let value_at = |fraction: f64| points.iter().find(|point| point.at.0 == fraction).map(|point| point.value);
-        let twice = highest.value.amount().saturating_mul(2).min(Span::MAX.0).max(highest.value.amount());
+        let default_max = highest.value.amount().saturating_mul(2).min(Span::MAX.0).max(highest.value.amount());
         let min = value_at(0.0).unwrap_or(T::of(0));
-        let max = value_at(1.0).unwrap_or(T::of(twice));
+        let max = value_at(1.0).unwrap_or(T::of(default_max));
         Ok(Percentiles { points: inner, min, max })
     }
 }
 
-/// A notice of the `max` that the percentiles at `path` get, unless they give one.
+/// Adds a notice about the default `max` of the percentiles at `path`, unless they set one.
 pub(in crate::scenario) fn note_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
     let (None, Some(percentiles)) = (node.given("max"), Percentiles::<T>::decode(node, &mut Errors::default())) else {
         return;
     };
     let text = format!("{path}: `max` is {}, twice the highest percentile", percentiles.max.encode());
-    let cut_share = percentiles.share_at_max();
-    if cut_share > 0.001 {
-        cx.notice(format!("{text}. That cuts the top {} short, so give `max` or `p99.9`", precise_percent(cut_share)));
+    let clamped_fraction = percentiles.share_at_max();
+    if clamped_fraction > 0.001 {
+        cx.notice(format!(
+            "{text}. That cuts the top {} short, so give `max` or `p99.9`",
+            precise_percent(clamped_fraction)
+        ));
     } else {
         cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }

@@ -1,4 +1,4 @@
-//! What faults and membership changes can do to the cluster.
+//! Determines which kinds of faults and membership changes a scenario can contain.
 
 use super::Facts;
 use crate::protocol::config::Flush;
@@ -7,32 +7,32 @@ use crate::scenario::name_table::{NodeInfo, any_action};
 use crate::scenario::spec::*;
 
 impl Facts<'_> {
-    /// Whether a step of the script satisfies `scripted`, or the chaos section satisfies `drawn`.
-    pub(super) fn script_or_chaos_does(&self, scripted: fn(&Action) -> bool, drawn: fn(&Chaos) -> bool) -> bool {
-        any_action(self.spec, scripted) || self.spec.chaos.as_ref().is_some_and(drawn)
+    /// Returns whether a script step satisfies `in_script`, or the chaos section satisfies `in_chaos`.
+    pub(super) fn script_or_chaos_does(&self, in_script: fn(&Action) -> bool, in_chaos: fn(&Chaos) -> bool) -> bool {
+        any_action(self.spec, in_script) || self.spec.chaos.as_ref().is_some_and(in_chaos)
     }
 
-    /// Whether a write is acknowledged before it is safe from a crash.
+    /// Returns whether a write may be acknowledged before it is durable.
     pub(super) fn acks_early(&self) -> bool {
         let storage = &self.spec.cluster.storage;
         storage.flush != Flush::BeforeAck || storage.buffer != Mechanism::Off
     }
 
-    /// Whether a crash may lose acknowledged writes.
+    /// Returns whether a crash may lose acknowledged writes.
     pub(super) fn loses_unflushed_writes(&self) -> bool {
         self.acks_early() && self.ends_processes()
     }
 
-    /// Whether a node may crash, or shut down for a disk error.
+    /// Returns whether a node may crash, or shut down because of a disk error.
     pub(super) fn ends_processes(&self) -> bool {
         any_action(self.spec, |action| self.spec.cluster.storage.ends_processes_in(action))
             || self.spec.chaos.as_ref().is_some_and(|chaos| chaos.crash != Mechanism::Off)
     }
 
     pub(super) fn loses_data(&self) -> bool {
-        let is_lost = |chaos: &Chaos| chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0);
+        let crash_loses_disk = |chaos: &Chaos| chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0);
         self.script_or_chaos_does(destroys_data, |chaos| chaos.wipe != Mechanism::Off)
-            || self.spec.chaos.as_ref().is_some_and(is_lost)
+            || self.spec.chaos.as_ref().is_some_and(crash_loses_disk)
     }
 
     pub(super) fn leaves(&self) -> bool {
@@ -44,7 +44,7 @@ impl Facts<'_> {
         self.leaves() || self.script_or_chaos_does(joins, |chaos| chaos.join != Mechanism::Off)
     }
 
-    /// Whether racks or regions influence preference lists.
+    /// Returns whether racks or regions influence preference lists.
     pub(super) fn has_topology_aware_lists(&self) -> bool {
         let differ = |pair: &[NodeInfo]| (&pair[0].rack, &pair[0].region) != (&pair[1].rack, &pair[1].region);
         let cluster = &self.spec.cluster;
@@ -59,29 +59,31 @@ impl Facts<'_> {
         })
     }
 
-    /// Whether messages are lost at random, even without faults.
+    /// Returns whether messages are lost at random, even without faults.
     pub(super) fn loses_messages(&self) -> bool {
         let network = &self.spec.network;
         network.loss.0 > 0.0 || network.links.iter().any(|link| link.loss.is_some_and(|loss| loss.0 > 0.0))
     }
 
-    /// Whether messages may be lost, links degraded, nodes slow or disks faulty. Network partitions do not count.
+    /// Returns whether messages may be lost, links degraded, nodes slow or disks faulty. Network partitions do not
+    /// count.
     pub(super) fn is_degraded(&self) -> bool {
-        let drawn = |chaos: &Chaos| chaos.link != Mechanism::Off || chaos.slow != Mechanism::Off;
-        self.loses_messages() || self.script_or_chaos_does(degrades, drawn)
+        let chaos_degrades = |chaos: &Chaos| chaos.link != Mechanism::Off || chaos.slow != Mechanism::Off;
+        self.loses_messages() || self.script_or_chaos_does(degrades, chaos_degrades)
     }
 
     pub(super) fn has_faults(&self) -> bool {
         self.loses_messages() || self.spec.failures.is_some() || self.script_or_chaos_does(Action::may_last, |_| true)
     }
 
-    /// Whether a fault may outlast the work of the clients.
+    /// Returns whether a fault may still be active when the workload ends.
     pub(super) fn is_unhealed(&self) -> bool {
         // A node that is replaced never comes back.
         self.spec.failures.as_ref().is_some_and(Failures::replaces) || !self.script.heals
     }
 
-    /// Whether a join can take partitions from nodes other than those that it relieves.
+    /// Returns whether a join can move partitions between nodes other than the joining node and those it takes load
+    /// from.
     pub(super) fn join_moves_other_partitions(&self) -> bool {
         let differ = |pair: &[NodeInfo]| pair[0].capacity != pair[1].capacity;
         matches!(self.spec.cluster.ring, Ring::EqualPartitions(_) | Ring::Owners(_))

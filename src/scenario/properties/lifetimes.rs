@@ -1,4 +1,4 @@
-//! Whether a run is long enough for a tombstone or a hint to expire in it, or for hints to reach their limit.
+//! Determines whether a run is long enough for tombstones or hints to expire, or for hints to reach their limit.
 
 use super::Facts;
 use crate::check::assumptions::Threat;
@@ -7,7 +7,7 @@ use crate::kernel::time::Span;
 use crate::scenario::spec::*;
 
 impl Facts<'_> {
-    /// Whether something with this lifetime can expire before the run ends.
+    /// Returns whether something with this lifetime can expire before the run ends.
     pub(super) fn outlives(&self, lifetime: Span) -> bool {
         let Some(duration) = self.spec.duration else { return true };
         if self.is_endless {
@@ -18,22 +18,24 @@ impl Facts<'_> {
         lifetime.0 <= duration.0.saturating_add(cool_down.max(settle)).saturating_add(self.greatest_skew())
     }
 
-    /// How long operations can go on after the load has ended, in nanoseconds, if the timeouts of clients bound that.
+    /// Returns how long operations can continue after the load ends, in nanoseconds, or `None` if client timeouts do
+    /// not
+    /// bound that time.
     fn drain_time_ns(&self, duration: Span) -> Option<u64> {
-        let of_script = self.script.operations_end.saturating_sub(duration.0);
+        let script_drain = self.script.operations_end.saturating_sub(duration.0);
         self.spec
             .clients
             .iter()
-            .try_fold(of_script, |longest: u64, group| Some(longest.max(group.longest_operation()?)))
+            .try_fold(script_drain, |longest: u64, group| Some(longest.max(group.longest_operation()?)))
     }
 
-    /// The nanoseconds by which any two clocks differ at most.
+    /// Returns an upper bound on the difference between any two clocks, in nanoseconds.
     fn greatest_skew(&self) -> u64 {
-        let is_drawn = self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off);
-        self.spec.script.iter().map(total_skew).fold(if is_drawn { u64::MAX } else { 0 }, u64::saturating_add)
+        let has_random_skew = self.spec.chaos.as_ref().is_some_and(|chaos| chaos.skew != Mechanism::Off);
+        self.spec.script.iter().map(total_skew).fold(if has_random_skew { u64::MAX } else { 0 }, u64::saturating_add)
     }
 
-    /// Whether a node may accumulate this many hints.
+    /// Returns whether a node may accumulate this many hints.
     pub(super) fn may_hold(&self, hints: u64) -> bool {
         // A write may be duplicated on each of two hops, and leaves a hint for each owner.
         let per_write = 4.0 * f64::from(self.demands.n());

@@ -1,4 +1,4 @@
-//! Whether the `settle` time suffices for the properties that must hold eventually.
+//! Determines whether `settle` is long enough for the properties that must hold eventually.
 
 use super::Facts;
 use crate::check::Property;
@@ -10,17 +10,18 @@ use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{Pairs, TombstoneTtlStart};
 use crate::scenario::spec::*;
 
-/// The rounds of anti-entropy, per six peers, after which one of three replicas has met another in all but one in
+/// The rounds of anti-entropy needed, per six peers, for one of three replicas to meet another in all but one in
 /// millions of runs. There are two other replicas, and either side of a pair can start the exchange.
 const ROUNDS: u64 = 20;
 
 impl Spec {
-    /// The shortest usual cool-down, and at least its own, in which anti-entropy reaches every range. If none is long
-    /// enough, it is the shortest of all.
+    /// Returns the shortest standard cool-down, no shorter than `settle`, in which anti-entropy reaches every range.
+    /// Falls
+    /// back to the shortest candidate if none is long enough.
     pub(crate) fn settle_for_repairs(&self) -> Span {
         let mut spec = self.clone();
-        for times in [1, 3, 6, 12, 24, 48] {
-            spec.settle = self.settle.max(REPAIR_SETTLE_TIME * times);
+        for factor in [1, 3, 6, 12, 24, 48] {
+            spec.settle = self.settle.max(REPAIR_SETTLE_TIME * factor);
             if !spec.threats().has(Threat::FewRepairRounds) && !spec.threats().lacks_only_time(Property::Convergence) {
                 return spec.settle;
             }
@@ -30,8 +31,8 @@ impl Spec {
 }
 
 impl Facts<'_> {
-    /// Whether too few rounds of anti-entropy follow the last fault for replicas to meet. Peers are chosen at random,
-    /// so more peers need more rounds.
+    /// Returns whether too few rounds of anti-entropy follow the last fault for replicas to meet. Peers are chosen at
+    /// random, so more peers need more rounds.
     pub(super) fn has_few_repairs(&self) -> bool {
         let cluster = &self.spec.cluster;
         let Some(repair) = cluster.anti_entropy.as_on() else { return false };
@@ -41,45 +42,47 @@ impl Facts<'_> {
             ring => ring.counts().1,
         };
         let rounds = match repair.pairs {
-            // Three passes over all pairs of owners. Tokens make so many ranges that no run is long enough.
+            // Three passes over all pairs of owners. Token-based rings have so many ranges that no run is long enough.
             Pairs::OneRange => partitions
                 .map_or(u64::MAX, |count| 3 * u64::from(count) * u64::from(cluster.replication.n.saturating_sub(1))),
             Pairs::Random | Pairs::InTurn | Pairs::All => ROUNDS.max((ROUNDS * peers).div_ceil(6)),
         };
         // An exchange descends the tree, and then reads and writes keys at the slowest owner.
         let capacities = self.name_table().nodes.iter().map(|node| node.capacity).filter(|capacity| *capacity > 0.0);
-        let exchange =
+        let exchange_time =
             || self.timing.series(Leg::AntiEntropy, u32::from(repair.depth) + 4, 3.0 / capacities.fold(1.0, f64::min));
         repair.every.is_some_and(|every| {
             self.spec.settle.0 / every.0.max(1) < rounds
-                || self.rounds_after(EXCHANGE_TIMEOUT, every.max(exchange())) < rounds
+                || self.rounds_after(EXCHANGE_TIMEOUT, every.max(exchange_time())) < rounds
         })
     }
 
-    /// How long connections may stay stalled after the last cut or packet loss.
+    /// Returns how long connections may stay stalled after the last network partition or packet loss.
     pub(super) fn longest_stall(&self) -> Span {
-        let cuts =
+        let has_cuts =
             self.script_or_chaos_does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
-        let links =
+        let has_link_faults =
             self.script_or_chaos_does(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
-        if cuts || links || self.loses_messages() {
-            self.timing.longest_stall(cuts, self.spec.duration.unwrap_or(Span::MAX))
+        if has_cuts || has_link_faults || self.loses_messages() {
+            self.timing.longest_stall(has_cuts, self.spec.duration.unwrap_or(Span::MAX))
         } else {
             Span::ZERO
         }
     }
 
-    /// The part of `settle` in which messages arrive.
+    /// Returns the part of `settle` during which messages are delivered, in nanoseconds.
     fn settling_time(&self) -> u64 {
         self.spec.settle.0.saturating_sub(self.longest_stall().0)
     }
 
-    /// The number of rounds of hints or gossip, with period `every`, that fit into the settling time.
+    /// Returns how many hint or gossip rounds with period `every` fit into the settling time.
     pub(super) fn rounds_while_settling(&self, leg: Leg, every: Span) -> u64 {
         self.rounds_after(Span::ZERO, every.max(self.timing.series(leg, 2, 0.0)))
     }
 
-    /// The number of rounds that follow the last suspicion. A round that a fault has broken blocks others for `timeout`.
+    /// Returns how many rounds remain after the last suspicion is cleared. A round interrupted by a fault blocks
+    /// further
+    /// rounds for `timeout`.
     fn rounds_after(&self, timeout: Span, every: Span) -> u64 {
         let blocked = if self.has_faults() {
             timeout.0.saturating_add(self.timing.distrust().0)
@@ -88,12 +91,12 @@ impl Facts<'_> {
         } else {
             0
         };
-        // The required numbers of rounds have a reserve of a tenth.
+        // The required round counts already include a 10% margin.
         let time = self.settling_time();
         time.saturating_sub(blocked.saturating_sub(time / 10)) / every.0.max(1)
     }
 
-    /// Whether the last request, with all its retries, has ended at every node by the end of the run.
+    /// Returns whether the last request, including its retries, has finished at every node by the end of the run.
     pub(super) fn requests_end_in_time(&self) -> bool {
         // A delete may be followed by a read that looks for its tombstone.
         let requests =
@@ -103,10 +106,10 @@ impl Facts<'_> {
                 1
             };
         self.timing.longest_request().is_some_and(|timeout| {
-            let tries =
+            let attempts_ns =
                 |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |limit| limit.max(timeout)));
-            let last = self.groups().map(tries).max().unwrap_or(0);
-            self.settling_time() > last.saturating_add(timeout.0.saturating_mul(requests))
+            let longest = self.groups().map(attempts_ns).max().unwrap_or(0);
+            self.settling_time() > longest.saturating_add(timeout.0.saturating_mul(requests))
         })
     }
 }

@@ -12,7 +12,7 @@ fn guarantee(property: Property, cluster: &str) -> Guarantee {
 
 #[test]
 fn scripted_writes_overlap_unless_one_waits_for_the_other() {
-    let overlap = |second: &str, third: &str| {
+    let overlaps = |second: &str, third: &str| {
         let put = |name: &str, when: &str| {
             format!(r#"{{ "name": "{name}", {when}, "client": "ann", "put": {{ "key": "K", "value": "{name}" }} }}"#)
         };
@@ -21,10 +21,10 @@ fn scripted_writes_overlap_unless_one_waits_for_the_other() {
         let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         Facts::per_key_set(&loaded.base)[0].script.has_overlapping_writes
     };
-    assert!(!overlap(r#""after": "a""#, r#""after": "b""#));
-    assert!(!overlap(r#""at": "5s""#, r#""after": "b""#));
-    assert!(overlap(r#""after": "a""#, r#""after": "a""#));
-    assert!(overlap(r#""at": "5s""#, r#""at": "5001ms""#));
+    assert!(!overlaps(r#""after": "a""#, r#""after": "b""#));
+    assert!(!overlaps(r#""at": "5s""#, r#""after": "b""#));
+    assert!(overlaps(r#""after": "a""#, r#""after": "a""#));
+    assert!(overlaps(r#""at": "5s""#, r#""at": "5001ms""#));
 }
 
 #[test]
@@ -36,15 +36,15 @@ fn a_property_knows_what_it_assumes() {
     assert_eq!(regular(r#""quorum": "strict""#), Guaranteed);
     assert_eq!(regular(r#""quorum": "sloppy""#), NotGuaranteed("the quorum is sloppy"));
     assert_eq!(regular(r#""r": 1"#), CannotHold("R + W is not greater than N"));
-    let kept =
+    let no_lost_writes =
         |versioning: &str| guarantee(Property::NoLostAcknowledgedWrites, &format!(r#""versioning": "{versioning}""#));
-    assert_eq!(kept("dotted"), Guaranteed);
-    let of_clocks = kept("vector_clock");
-    assert!(matches!(of_clocks, NotGuaranteed(why) if why.contains("with several writers")));
-    assert!(matches!(kept("last_write_wins"), NotGuaranteed(why) if why.contains("updates")));
+    assert_eq!(no_lost_writes("dotted"), Guaranteed);
+    let with_vector_clocks = no_lost_writes("vector_clock");
+    assert!(matches!(with_vector_clocks, NotGuaranteed(reason) if reason.contains("with several writers")));
+    assert!(matches!(no_lost_writes("last_write_wins"), NotGuaranteed(reason) if reason.contains("updates")));
 }
 
-/// The guarantee of a property in a scenario with these nodes, `settle`, cluster and script.
+/// Returns the guarantee for `property` in a scenario with the given nodes, `settle`, cluster fields and script.
 fn in_time(property: Property, nodes: u32, settle: &str, cluster: &str, script: &str) -> Guarantee {
     let text = format!(
         r#"{{ "version": 1, "duration": "10s", "settle": "{settle}", "cluster": {{ "nodes": {nodes}, "spares": 1 {cluster} }},
@@ -64,7 +64,7 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert!(!converges(6, "19s", ""));
     assert!(!converges(49, "160s", "") && converges(49, "170s", ""), "many peers are met more seldom");
     // A fault adds 6 s for broken exchanges and suspicions.
-    let cut = |lasts| format!(r#"{{ "at": "1s", "cut": {{ "between": ["n1", "n2"] }}, "for": "{lasts}" }}"#);
+    let cut = |duration| format!(r#"{{ "at": "1s", "cut": {{ "between": ["n1", "n2"] }}, "for": "{duration}" }}"#);
     assert!(converges(6, "26s", &cut("9s")) && !converges(6, "26s", &cut("10s")), "a fault that outlasts the work");
 
     let crash = r#"{ "name": "down", "at": "1s", "crash": { "nodes": ["n1", "n2"] } }"#;
@@ -72,41 +72,49 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     let (first, second) = (restart("2s", r#""n1""#), restart("3s", r#""n2""#));
     assert!(converges(6, "26s", &format!("{crash}, {first}, {second}")));
     assert!(!converges(6, "26s", &format!("{crash}, {first}")), "one node stays down");
-    let then = |lasts| {
-        format!(r#"{crash}, {first}, {second}, {{ "after": "down", "for": "{lasts}", "pause": {{ "nodes": "n3" }} }}"#)
+    let then_pause = |duration| {
+        format!(
+            r#"{crash}, {first}, {second}, {{ "after": "down", "for": "{duration}", "pause": {{ "nodes": "n3" }} }}"#
+        )
     };
-    assert!(converges(6, "26s", &then("7s")) && !converges(6, "26s", &then("8s")), "it begins at the last restart");
+    assert!(
+        converges(6, "26s", &then_pause("7s")) && !converges(6, "26s", &then_pause("8s")),
+        "it begins at the last restart"
+    );
     let repeated = |times| {
         format!(
             r#"{{ "at": "1s", "for": "2s", "repeat": {{ "every": "4s", "times": {times} }}, "pause": {{ "nodes": "n3" }} }}"#
         )
     };
     assert!(converges(6, "26s", &repeated(2)) && !converges(6, "26s", &repeated(3)), "the third ends at 11 s");
-    let in_turn = |wait| {
+    let rolling_pause = |wait| {
         format!(
             r#"{{ "at": "1s", "for": "1s", "in_turn": {{ "wait": "{wait}" }}, "pause": {{ "nodes": ["n1", "n2", "n3"] }} }}"#
         )
     };
-    assert!(converges(6, "26s", &in_turn("3s")) && !converges(6, "26s", &in_turn("4s")));
-    assert!(!converges(6, "26s", &in_turn("recovered")), "nobody knows how long that takes");
+    assert!(converges(6, "26s", &rolling_pause("3s")) && !converges(6, "26s", &rolling_pause("4s")));
+    assert!(!converges(6, "26s", &rolling_pause("recovered")), "nobody knows how long that takes");
 
-    let kept = in_time(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
-    assert_eq!(kept, Guarantee::NotGuaranteed("a fault may outlast the load"));
+    let no_lost_writes = in_time(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
+    assert_eq!(no_lost_writes, Guarantee::NotGuaranteed("a fault may outlast the load"));
 
     let join = r#"{ "at": "1s", "join": { "node": "n6" } }"#;
     let gossip = r#", "membership": { "gossip_every": "2s" }"#;
     let views = |settle: &str| in_time(Property::ViewsConverge, 5, settle, gossip, join) == Guaranteed;
     assert!(views("40s") && !views("39s"));
-    let kept = |transfer: &str| in_time(Property::OwnershipKept, 5, "40s", transfer, join);
-    assert_eq!(kept(""), Guaranteed);
-    assert_eq!(kept(r#", "transfer": { "confirm": false }"#), Guarantee::NotGuaranteed("transfers are not confirmed"));
-    let still = in_time(Property::MinimalMovement, 5, "40s", gossip, "");
-    assert_eq!(still, Guarantee::NotGuaranteed("no node joins or leaves"));
+    let ownership_kept = |transfer: &str| in_time(Property::OwnershipKept, 5, "40s", transfer, join);
+    assert_eq!(ownership_kept(""), Guaranteed);
+    assert_eq!(
+        ownership_kept(r#", "transfer": { "confirm": false }"#),
+        Guarantee::NotGuaranteed("transfers are not confirmed")
+    );
+    let without_changes = in_time(Property::MinimalMovement, 5, "40s", gossip, "");
+    assert_eq!(without_changes, Guarantee::NotGuaranteed("no node joins or leaves"));
     assert_eq!(in_time(Property::MinimalMovement, 5, "40s", gossip, join), Guaranteed);
 
-    // A client gives up after 2 s, the coordinator after 1 s.
-    let clean =
+    // The client times out after 2 s, and the coordinator after 1 s.
+    let is_leak_free =
         |settle: &str, coordination: &str| in_time(Property::NothingLeaks, 5, settle, coordination, "") == Guaranteed;
-    assert!(!clean("3s", "") && clean("3001ms", ""));
-    assert!(!clean("1h", r#", "coordination": { "timeout": "never" }"#), "nobody ends what got no answer");
+    assert!(!is_leak_free("3s", "") && is_leak_free("3001ms", ""));
+    assert!(!is_leak_free("1h", r#", "coordination": { "timeout": "never" }"#), "nobody ends what got no answer");
 }

@@ -1,4 +1,4 @@
-//! The condition of each threat.
+//! Decides for each `Threat` (a violated precondition of a property) whether it applies to a scenario.
 
 use super::Facts;
 use super::writers::contexts;
@@ -19,11 +19,11 @@ use crate::scenario::spec::*;
 use crate::version::NextCounter;
 use crate::workload::config::ContextRule;
 
-/// The scans for hints after which each stand-in has retried every owner, even if one batch was lost.
+/// The number of hint scans after which each stand-in has retried every owner, even if one batch was lost.
 const HINT_SCANS: u64 = 3;
 
 impl Facts<'_> {
-    /// Whether the configuration has a threat.
+    /// Returns whether `threat` applies to this configuration.
     #[expect(clippy::too_many_lines, reason = "a table with a row for each threat")]
     pub(super) fn has(&self, threat: Threat) -> bool {
         let cluster = &self.spec.cluster;
@@ -106,7 +106,7 @@ impl Facts<'_> {
             LossStaysForHints => hints.is_some() && self.loses_messages(),
             NoAntiEntropy => cluster.anti_entropy.as_on().is_none_or(|repair| repair.every.is_none()),
             FewRepairRounds => self.has_few_repairs(),
-            NoHints => hints.is_none() && self.demands.all().any(|demand| demand.quorum == Quorum::Sloppy),
+            NoHints => hints.is_none() && self.demands.all().any(|requirement| requirement.quorum == Quorum::Sloppy),
             HintsUndelivered => {
                 hints.is_some_and(|hints| hints.scan_every.is_none() || hints.deliver.may_stall())
                     && self.demands.all().any(may_rest_on_hints)
@@ -114,7 +114,7 @@ impl Facts<'_> {
             HintsLimited => {
                 hints.is_some_and(|hints| {
                     hints.ttl.is_some_and(|ttl| self.outlives(ttl))
-                        || hints.max_per_node.is_some_and(|most| self.may_hold(most))
+                        || hints.max_per_node.is_some_and(|limit| self.may_hold(limit))
                         || !cluster.membership.redirects_hints && self.changes_membership()
                 }) && self.demands.all().any(may_rest_on_hints)
             }
@@ -186,12 +186,12 @@ impl Facts<'_> {
     }
 }
 
-/// Whether hints count towards the acknowledgement of a write.
+/// Returns whether hints count towards the acknowledgement of a write.
 fn may_rest_on_hints(write: &Demand) -> bool {
     write.quorum == Quorum::Sloppy || write.has(Scope::HintsToo)
 }
 
-/// How many scans, one in `every`, deliver all hints.
+/// Returns the number of scans with period `every` that are needed to deliver all hints.
 fn scans_needed(hints: &Hints, every: Span) -> u64 {
     let until_flushed = hints.flush_every.0.div_ceil(every.0.max(1));
     let until_delivered = match hints.deliver {

@@ -13,7 +13,7 @@ use crate::scenario::json::{Node, Origin, Value};
 use crate::scenario::spec::{ClientGroup, Update};
 use crate::scenario::{shared_schema, spelling, version};
 
-/// The fields that each kind of scripted operation takes from a group.
+/// The fields that each kind of scripted operation inherits from a group.
 const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
     ("get", &["n", "r", "quorum", "timeout"]),
     ("put", &["n", "w", "quorum", "timeout", "context"]),
@@ -21,7 +21,7 @@ const OPERATION_FIELDS: [(&str, &[&str]); 4] = [
     ("update", &["n", "r", "w", "quorum", "timeout", "merge"]),
 ];
 
-/// The fields that a group of the test takes. The others describe its load.
+/// The fields that a client group of the test inherits. All other fields describe its load.
 const GROUP_FIELDS: &[&str] = &[
     "n",
     "r",
@@ -39,7 +39,7 @@ const GROUP_FIELDS: &[&str] = &[
     "one_at_a_time",
 ];
 
-/// A client group of the base.
+/// A client group in the base scenario.
 struct BaseGroup {
     name: String,
     spec: ClientGroup,
@@ -49,41 +49,41 @@ struct BaseGroup {
     canonical: Json,
 }
 
-/// Returns the base in the spelling of the schema, with the store's defaults.
+/// Returns the base scenario with normalized spelling and the store's defaults applied.
 fn normalized(base: &Node) -> Json {
     let mut tree = base.clone();
     spelling::respell(&mut tree, &shared_schema());
     version::with_defaults(&tree).to_json()
 }
 
-/// Returns `None` if the `clients` of the normalized base are invalid.
-fn base_groups(file: &Json) -> Option<Vec<BaseGroup>> {
-    if file["clients"].is_null() {
+/// Decodes the client groups of a normalized base scenario. Returns `None` if `clients` is invalid.
+fn base_groups(base: &Json) -> Option<Vec<BaseGroup>> {
+    if base["clients"].is_null() {
         return Some(Vec::new());
     }
 
     let mut groups = Vec::new();
-    for written in file["clients"].as_array()? {
-        let group: ClientGroup = decoded(written)?;
+    for raw in base["clients"].as_array()? {
+        let group: ClientGroup = decoded(raw)?;
         let mut update: Update = decoded(&json!({ "key": "K", "add": "v" }))?;
         update.merge = group.scripted_merge();
         update.merge_policy.clone_from(&group.merge_policy);
         let mut canonical = group.encode();
         canonical["merge"] = update.encode()["merge"].take();
-        groups.push(BaseGroup { name: group.name.0.clone(), spec: group, written: written.clone(), canonical });
+        groups.push(BaseGroup { name: group.name.0.clone(), spec: group, written: raw.clone(), canonical });
     }
     Some(groups)
 }
 
-/// Removes from `test` the settings that its clients can take from `base`, and records each client's group.
-/// `group_of` gives the group that a scripted client was derived from.
-pub(crate) fn extract(test: &mut Json, base: &Json, group_of: &dyn Fn(&str) -> Option<String>) {
+/// Removes from `test` the settings that its clients can inherit from `base`, and records each client's group.
+/// `source_group` returns the group that a scripted client was derived from.
+pub(crate) fn extract(test: &mut Json, base: &Json, source_group: &dyn Fn(&str) -> Option<String>) {
     let groups = base_groups(&normalized(&Node::from_json(base, &Origin::Nowhere))).unwrap_or_default();
     let mut links = serde_json::Map::new();
 
     for step in test.get_mut("script").and_then(Json::as_array_mut).into_iter().flatten() {
         let Some(client) = step["client"].as_str() else { continue };
-        let Some(name) = group_of(client) else { continue };
+        let Some(name) = source_group(client) else { continue };
         let Some(group) = groups.iter().find(|group| group.name == name) else { continue };
         links.insert(client.into(), name.into());
         for (kind, fields) in OPERATION_FIELDS {
@@ -92,10 +92,10 @@ pub(crate) fn extract(test: &mut Json, base: &Json, group_of: &dyn Fn(&str) -> O
             }
         }
     }
-    for copy in test.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
-        let Some(group) = groups.iter().find(|group| copy["name"] == group.name) else { continue };
+    for test_group in test.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
+        let Some(group) = groups.iter().find(|group| test_group["name"] == group.name) else { continue };
         links.insert(group.name.clone(), group.name.clone().into());
-        remove_shared_fields(copy, GROUP_FIELDS, group);
+        remove_shared_fields(test_group, GROUP_FIELDS, group);
     }
 
     if !links.is_empty() {
@@ -103,7 +103,7 @@ pub(crate) fn extract(test: &mut Json, base: &Json, group_of: &dyn Fn(&str) -> O
     }
 }
 
-/// A value that differs from the group's stays, as `null` if it is the default.
+/// Removes the `fields` whose values match the group's. A differing value is kept, as `null` if it is the default.
 fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
     let Some(object) = object.as_object_mut() else { return };
     for &field in fields {
@@ -116,7 +116,7 @@ fn remove_shared_fields(object: &mut Json, fields: &[&str], group: &BaseGroup) {
     }
 }
 
-/// Gives the clients of `test` the current settings of their groups in `base`, except those that they set themselves.
+/// Copies the current settings of their groups in `base` to the clients of `test`, except those that they override.
 /// Returns a notice for each kind of request that had to be replaced.
 pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<String>, InputError> {
     let Some(links) = test.get(FIELD).and_then(|marker| marker.given("groups")).cloned() else { return Ok(Vec::new()) };
@@ -142,15 +142,16 @@ pub(in crate::scenario) fn fill_in(test: &mut Node, base: &Node) -> Result<Vec<S
             add_missing_fields(operation, fields, &group.canonical);
         }
     }
-    for copy in items_mut(test, "clients") {
-        let Some(name) = group_name(copy.get("name")) else { continue };
+    for test_group in items_mut(test, "clients") {
+        let Some(name) = group_name(test_group.get("name")) else { continue };
         let Some(group) = find_group(&groups, name, GROUP_FIELDS)? else { continue };
-        add_missing_fields(copy, GROUP_FIELDS, &group.written);
+        add_missing_fields(test_group, GROUP_FIELDS, &group.written);
     }
     Ok(requests.replacements.iter().map(|replacement| format!("{FIELD}: {replacement}")).collect())
 }
 
-/// If the group was renamed or removed, any other will do, provided that all agree on `fields`.
+/// Finds the group called `name`. If it was renamed or removed, falls back to the first group, provided that all groups
+/// agree on `fields`.
 fn find_group<'a>(groups: &'a [BaseGroup], name: &str, fields: &[&str]) -> Result<Option<&'a BaseGroup>, InputError> {
     if let Some(group) = groups.iter().find(|group| group.name == name) {
         return Ok(Some(group));

@@ -1,4 +1,4 @@
-//! The field `regression`, which marks a generated test and limits what the test inherits from its base.
+//! Handles the `regression` field, which marks a generated test and limits what it inherits from its base scenario.
 
 pub(crate) mod groups;
 mod requests;
@@ -15,16 +15,16 @@ pub(crate) const FIELD: &str = "regression";
 /// The fields that describe the system under test. All others describe the base's own experiment.
 pub(super) const INHERITED: [&str; 6] = ["version", "store", "cluster", "network", "addresses", "untested"];
 
-/// The fields of `network` that a test with its own `within_region` does not inherit, since they would upset its timing.
+/// The `network` fields that a test with its own `within_region` does not inherit, since they would change its timing.
 pub(super) const DELAYS: [&str; 6] =
     ["within_region", "within_rack", "between_regions", "round_trips", "client", "links"];
 
-/// Returns the part of `base` that a test inherits, if that test is to become the scenario `wanted`.
-pub(crate) fn inherited(base: &Json, wanted: &Json) -> Json {
+/// Returns the part of `base` that is inherited by a test that must resolve to the scenario `target`.
+pub(crate) fn inherited(base: &Json, target: &Json) -> Json {
     let mut fields = base.as_object().cloned().unwrap_or_default();
     fields.retain(|name, _| INHERITED.contains(&name.as_str()));
 
-    let delay = &wanted["network"]["within_region"];
+    let delay = &target["network"]["within_region"];
     let has_own_delays = !delay.is_null() && *delay != base["network"]["within_region"];
     if has_own_delays && let Some(Json::Object(network)) = fields.get_mut("network") {
         network.retain(|name, _| !DELAYS.contains(&name.as_str()));
@@ -33,7 +33,7 @@ pub(crate) fn inherited(base: &Json, wanted: &Json) -> Json {
 }
 
 impl Spec {
-    /// Hashes the nodes and the settings that place them on the ring. Users' tests store the result.
+    /// Hashes the member nodes and the settings that place them on the ring. The result is stored in users' tests.
     pub(crate) fn ring_digest(&self) -> Digest {
         let mut parts = vec![self.cluster.ring.encode(), self.cluster.placement.encode()];
         for node in NameTable::of(self).nodes.iter().filter(|node| node.member) {
@@ -42,9 +42,9 @@ impl Spec {
         Digest(xxh3_128(Json::from(parts).to_string().as_bytes()))
     }
 
-    /// Whether this is a regression test that needs a different ring to reproduce its failure.
+    /// Returns whether this is a regression test that needs a different ring to reproduce its failure.
     pub(crate) fn needs_another_ring(&self) -> bool {
-        let needed = self.regression.as_ref().and_then(|test| test.ring);
-        needed.is_some_and(|digest| digest != self.ring_digest())
+        let required_ring = self.regression.as_ref().and_then(|test| test.ring);
+        required_ring.is_some_and(|digest| digest != self.ring_digest())
     }
 }

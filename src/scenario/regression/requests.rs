@@ -11,7 +11,7 @@ use crate::scenario::levels::home_region;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{ClientGroup, Spec};
 
-/// The requests that the clients of a base can send.
+/// Rewrites scripted requests into ones that the clients of the base scenario can send.
 pub(super) struct PossibleRequests {
     /// The kinds of writes that no group sends.
     unused_writes: Vec<&'static str>,
@@ -23,7 +23,8 @@ pub(super) struct PossibleRequests {
 }
 
 impl PossibleRequests {
-    /// `base` has the store's defaults. If its cluster is invalid, no coordinator is replaced.
+    /// Creates an adapter. `base` must include the store's defaults. If its cluster is invalid, no coordinator is
+    /// replaced.
     pub fn new(base: &Json, groups: &[&ClientGroup], test: &Node) -> PossibleRequests {
         let mut unused_writes = Vec::new();
         if !groups.iter().any(|group| group.updates()) {
@@ -66,7 +67,7 @@ impl PossibleRequests {
             let name = &group.name.0;
             self.replacements.insert(format!("the clients {name} stay in their region, so {local} replaces {via}"));
             fields.insert("via".into(), local.into());
-            // The delays were those of the other coordinator's messages.
+            // The scripted delays applied to the messages of the previous coordinator.
             fields.shift_remove("legs");
             is_changed = true;
         }

@@ -1,4 +1,4 @@
-//! Rules about nodes, ring, quorums, network and distributions.
+//! Validates nodes, ring, quorums, mechanisms, network and distributions.
 
 use super::Rules;
 use crate::kernel::sort;
@@ -69,8 +69,8 @@ fn nodes(rules: &mut Rules<'_>) {
         rules.fail("cluster.nodes", format!("a node cannot have the name {name:?}: it is a selector"));
     }
     let regions = &spec.cluster.regions;
-    for (at, region) in regions.iter().enumerate() {
-        if regions[..at].contains(region) {
+    for (index, region) in regions.iter().enumerate() {
+        if regions[..index].contains(region) {
             rules.fail("cluster.regions", format!("two regions have the name \"{region}\""));
         }
     }
@@ -106,8 +106,8 @@ fn ring(rules: &mut Rules<'_>) {
     let (path, partitions) = match ring {
         Ring::Tokens(tokens) => return explicit_tokens(rules, tokens),
         Ring::Owners(owners) => {
-            for (number, owner) in owners.iter().enumerate() {
-                owner_is_member(rules, &format!("{path}.{number}"), owner);
+            for (index, owner) in owners.iter().enumerate() {
+                owner_is_member(rules, &format!("{path}.{index}"), owner);
             }
             (path, Some(owners.len() as u64))
         }
@@ -124,8 +124,8 @@ fn owner_is_member(rules: &mut Rules<'_>, path: &str, name: &str) {
     if let Some(node) = rules.node(path, name) {
         let node = &rules.name_table.nodes[node];
         if !node.member || node.capacity <= 0.0 {
-            let why = if node.member { "has capacity 0" } else { "is not a member" };
-            rules.fail(path, format!("node {name:?} {why}, so it cannot own a range"));
+            let reason = if node.member { "has capacity 0" } else { "is not a member" };
+            rules.fail(path, format!("node {name:?} {reason}, so it cannot own a range"));
         }
     }
 }
@@ -134,7 +134,7 @@ fn explicit_tokens(rules: &mut Rules<'_>, tokens: &Map<Vec<Token>>) {
     let mut token_owners: Vec<(Position, &str)> = Vec::new();
     for (name, positions) in tokens.iter() {
         let path = format!("cluster.ring.tokens.{name}");
-        // A spare has its tokens from its join on.
+        // A spare owns its tokens only once it has joined.
         if !is_spare(rules, name) {
             owner_is_member(rules, &path, name);
         }
@@ -167,21 +167,21 @@ fn replication(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let Replication { n, r, w, read_level, write_level, .. } = spec.cluster.replication;
     let is_regional = spec.cluster.replication.per_region.is_some();
-    // Levels and the copies of regions have rules of their own.
-    let plain = |count: u32, level: Option<Level>| if level.is_some() { 1 } else { count };
+    // Consistency levels and per-region replication are validated separately.
+    let count_to_check = |count: u32, level: Option<Level>| if level.is_some() { 1 } else { count };
     if !is_regional || n > 0 {
-        quorum(rules, "cluster.replication", n, plain(r, read_level), plain(w, write_level));
+        quorum(rules, "cluster.replication", n, count_to_check(r, read_level), count_to_check(w, write_level));
     }
     let holders = rules.name_table.holders();
     if n as usize > holders && !is_regional {
         let members = rules.name_table.nodes.iter().filter(|node| node.member).count();
-        let what = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
-        rules.fail("cluster.replication.n", format!("{n} is more than the {what}"));
+        let member_count = pluralize(holders, if members == holders { "member" } else { "data-holding member" });
+        rules.fail("cluster.replication.n", format!("{n} is more than the {member_count}"));
     }
     if Replicas::of(spec, rules.name_table)
         .answers(QuorumOverride::default())
         .iter()
-        .any(|answers| answers.level.is_some())
+        .any(|responses| responses.level.is_some())
     {
         return;
     }
@@ -201,26 +201,26 @@ fn replication(rules: &mut Rules<'_>) {
     }
 }
 
-/// Checks for hints that the file asks for or would need, but that no node can ever store.
+/// Warns if the file configures or needs hints, but no node can ever store one.
 fn hints(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let cluster = &rules.spec.cluster;
-    let are_given = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
+    let hints_configured = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
     let (.., is_strict) = weakest_quorum(rules.spec);
     let has_stand_ins = !is_strict || cluster.replication.stand_in_acks == Counting::Ignore;
-    let are_needed = (spec.chaos.is_some() || any_action(spec, Action::is_outage)) && has_writes(spec);
+    let hints_needed = (spec.chaos.is_some() || any_action(spec, Action::is_outage)) && has_writes(spec);
     let holders = rules.name_table.holders();
     if cluster.hints.as_on().is_none_or(|hints| hints.holder == HintHolder::Coordinator) {
         return;
     }
-    if !has_stand_ins && are_given {
+    if !has_stand_ins && hints_configured {
         rules.idle_field(
             "cluster.hints",
             "has no effect: a strict quorum has no stand-ins, so no hints are stored; the value \
              {\"holder\":\"coordinator\"} lets coordinators store them",
         );
     } else if has_stand_ins
-        && (are_given || are_needed)
+        && (hints_configured || hints_needed)
         && holders == cluster.replication.n as usize
         && cluster.placement.spread != Spread::Partitions
     {
@@ -292,8 +292,8 @@ fn mechanisms(rules: &mut Rules<'_>) {
     }
     match &cluster.versioning {
         Versioning::VectorClock(clock) => {
-            let most = clock.max_entries.0.unwrap_or(u32::MAX);
-            rules.positive("cluster.versioning.vector_clock.max_entries", most);
+            let max_entries = clock.max_entries.0.unwrap_or(u32::MAX);
+            rules.positive("cluster.versioning.vector_clock.max_entries", max_entries);
         }
         Versioning::LastWriteWins(clock) => rules.nonzero("cluster.versioning.last_write_wins.tick", clock.tick),
         Versioning::Dotted(_) | Versioning::NewestSibling => {}
@@ -304,12 +304,12 @@ fn mechanisms(rules: &mut Rules<'_>) {
 
 fn periods_and_limits(rules: &mut Rules<'_>) {
     let cluster = &rules.spec.cluster;
-    let restarts = cluster
+    let restart_period = cluster
         .hints
         .as_on()
         .and_then(|hints| if let Deliver::Idle(idle) = hints.deliver { idle.restarted_every } else { None });
     let periods = [
-        ("cluster.hints.deliver.restarted_every", restarts),
+        ("cluster.hints.deliver.restarted_every", restart_period),
         ("cluster.hints.scan_every", cluster.hints.as_on().and_then(|hints| hints.scan_every)),
         ("cluster.anti_entropy.every", cluster.anti_entropy.as_on().and_then(|repair| repair.every)),
         ("cluster.membership.gossip_every", cluster.membership.gossip_every.0),
@@ -333,8 +333,8 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
     if let Some(ticks) = cluster.membership.handoff_ticks.as_on() {
         rules.positive("cluster.membership.handoff_ticks.partitions", ticks.partitions);
     }
-    if let Some(most) = cluster.coordination.max_siblings.0 {
-        rules.positive("cluster.coordination.max_siblings", most);
+    if let Some(max_siblings) = cluster.coordination.max_siblings.0 {
+        rules.positive("cluster.coordination.max_siblings", max_siblings);
     }
     let network = &rules.spec.network;
     if network.reconnect_every.0.is_some()
@@ -346,12 +346,12 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
     if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", "too deep (allowed at most 24)");
     }
-    for (number, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
-        rules.node(&format!("cluster.membership.seeds.{number}"), seed);
+    for (index, seed) in cluster.membership.seeds.iter().flatten().enumerate() {
+        rules.node(&format!("cluster.membership.seeds.{index}"), seed);
     }
-    let still = DistSpec::Constant(Span::ZERO);
-    let happens = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
-    if cluster.storage.read == still && cluster.storage.write == still && happens {
+    let zero = DistSpec::Constant(Span::ZERO);
+    let has_activity = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
+    if cluster.storage.read == zero && cluster.storage.write == zero && has_activity {
         rules.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Assumption, "disk latency is not modelled");
     }
 }
@@ -380,7 +380,7 @@ fn detector(rules: &mut Rules<'_>) {
     }
 }
 
-/// Checks that weights have a finite sum, without which nothing can be drawn by them.
+/// Checks that the weights have a finite sum, which sampling requires.
 pub(super) fn finite(rules: &mut Rules<'_>, path: &str, weights: impl Iterator<Item = f64>) {
     if weights.sum::<f64>().is_infinite() {
         rules.fail(path, "the sum of the weights is too large (allowed below 1.8e308)");
@@ -390,10 +390,10 @@ pub(super) fn finite(rules: &mut Rules<'_>, path: &str, weights: impl Iterator<I
 fn network(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let name_table = rules.name_table;
-    for (number, link) in spec.network.links.iter().enumerate() {
-        let path = format!("network.links.{number}");
-        for (at, end) in link.between.iter().flatten().enumerate() {
-            rules.selector(&format!("{path}.between.{at}"), end, true);
+    for (index, link) in spec.network.links.iter().enumerate() {
+        let path = format!("network.links.{index}");
+        for (end_index, end) in link.between.iter().flatten().enumerate() {
+            rules.selector(&format!("{path}.between.{end_index}"), end, true);
         }
         if let Some(end) = &link.from {
             rules.selector(&format!("{path}.from"), end, true);
@@ -402,15 +402,15 @@ fn network(rules: &mut Rules<'_>) {
             rules.selector(&format!("{path}.to"), end, true);
         }
     }
-    let is_given = spec.network.between_regions.is_some() || spec.network.round_trips.is_some();
+    let has_region_delays = spec.network.between_regions.is_some() || spec.network.round_trips.is_some();
     if let Some((from, to)) = disconnected_regions(spec, name_table)
-        && !is_given
+        && !has_region_delays
     {
-        let is_single =
+        let links_single_nodes =
             |link: &Link| link.delay.is_some() && ends(link).any(|end| whole_regions(name_table, end).is_none());
         let (from, to) = (&name_table.regions[from], &name_table.regions[to]);
         let missing = format!("there is no delay from region {from:?} to region {to:?}");
-        match spec.network.links.iter().position(is_single) {
+        match spec.network.links.iter().position(links_single_nodes) {
             Some(link) => rules.fail(
                 format!("network.links.{link}"),
                 format!(
@@ -426,50 +426,50 @@ fn ends(link: &Link) -> impl Iterator<Item = &Selector> {
     link.between.iter().flatten().chain(&link.from).chain(&link.to)
 }
 
-/// The regions of a selector that selects only whole regions.
+/// Returns the region indices of a selector, or `None` if it selects anything other than whole regions.
 fn whole_regions(name_table: &NameTable, selector: &Selector) -> Option<Vec<usize>> {
-    selector.0.iter().map(|part| region_index(name_table, part)).collect()
+    selector.0.iter().map(|term| region_index(name_table, term)).collect()
 }
 
-fn region_index(name_table: &NameTable, part: &Select) -> Option<usize> {
-    match part {
+fn region_index(name_table: &NameTable, term: &Select) -> Option<usize> {
+    match term {
         Select::Region(name) => name_table.regions.iter().position(|region| *region == name.0),
         _ => None,
     }
 }
 
-/// A pair of regions with no route of links from the first to the second, if there is one.
+/// Returns a pair of regions with no route from the first to the second, if there is one.
 fn disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, usize)> {
-    let mut wires = Vec::new();
+    let mut edges = Vec::new();
     for link in spec.network.links.iter().filter(|link| link.delay.is_some()) {
         let ends: Option<Vec<_>> = ends(link).map(|end| whole_regions(name_table, end)).collect();
         let Some([first, second]) = ends.as_deref() else { continue };
         for (&from, &to) in first.iter().flat_map(|from| second.iter().map(move |to| (from, to))) {
-            wires.push((from, to));
+            edges.push((from, to));
             if link.between.is_some() {
-                wires.push((to, from));
+                edges.push((to, from));
             }
         }
     }
-    // Each region is reached from the first one, and the first one from each.
+    // All regions are connected if each is reachable from the first, and the first is reachable from each.
     let regions = name_table.regions.len();
-    let back = wires.iter().map(|&(from, to)| (to, from));
-    let beyond = unreachable_region(regions, wires.iter().copied()).map(|to| (0, to));
-    beyond.or_else(|| unreachable_region(regions, back).map(|from| (from, 0)))
+    let reversed = edges.iter().map(|&(from, to)| (to, from));
+    let unreachable = unreachable_region(regions, edges.iter().copied()).map(|to| (0, to));
+    unreachable.or_else(|| unreachable_region(regions, reversed).map(|from| (from, 0)))
 }
 
-/// A region to which no chain of wires leads from the first one.
-fn unreachable_region(regions: usize, wires: impl Iterator<Item = (usize, usize)> + Clone) -> Option<usize> {
+/// Returns a region that is not reachable from the first region along `edges`.
+fn unreachable_region(regions: usize, edges: impl Iterator<Item = (usize, usize)> + Clone) -> Option<usize> {
     let mut reached: Vec<bool> = (0..regions).map(|region| region == 0).collect();
     for _ in 0..regions {
-        for (from, to) in wires.clone() {
+        for (from, to) in edges.clone() {
             reached[to] |= reached[from];
         }
     }
     reached.iter().position(|reached| !reached)
 }
 
-/// Checks distributions for forms that only a delay may have, mixtures without weight, and tails without a mean.
+/// Checks distributions for misplaced delay-only forms, mixtures without weight, and infinite means.
 fn delays(rules: &mut Rules<'_>) {
     for (path, dist, is_delay) in outermost(rules.spec, &rules.steps) {
         if let DistAt::Duration(dist) = dist {
@@ -513,13 +513,13 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
     }
 }
 
-fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_delay: bool, outside: bool) {
+fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_delay: bool, is_outermost: bool) {
     match dist {
         DistSpec::Published(_) if !is_delay => {
             rules.fail(format!("{path}.published"), "applies only to network delays")
         }
         DistSpec::ByLeg(_) if !is_delay => rules.fail(format!("{path}.by_leg"), "applies only to network delays"),
-        DistSpec::ByLeg(_) if !outside => {
+        DistSpec::ByLeg(_) if !is_outermost => {
             rules.fail(format!("{path}.by_leg"), "must be outermost, or inside `shifted` and `scaled`");
         }
         DistSpec::ByLeg(by_leg) => {
@@ -540,12 +540,12 @@ fn legs<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>, is_d
             }
         }
         DistSpec::Mixture(parts) => {
-            for (number, part) in parts.iter().enumerate() {
-                legs(rules, &format!("{path}.mixture.{number}.of"), &part.of, is_delay, false);
+            for (index, part) in parts.iter().enumerate() {
+                legs(rules, &format!("{path}.mixture.{index}.of"), &part.of, is_delay, false);
             }
         }
-        DistSpec::Shifted(shifted) => legs(rules, &format!("{path}.shifted.of"), &shifted.of, is_delay, outside),
-        DistSpec::Scaled(scaled) => legs(rules, &format!("{path}.scaled.of"), &scaled.of, is_delay, outside),
+        DistSpec::Shifted(shifted) => legs(rules, &format!("{path}.shifted.of"), &shifted.of, is_delay, is_outermost),
+        DistSpec::Scaled(scaled) => legs(rules, &format!("{path}.scaled.of"), &scaled.of, is_delay, is_outermost),
         _ => {}
     }
 }

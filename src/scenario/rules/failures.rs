@@ -1,10 +1,10 @@
-//! Rules of the section `failures`.
+//! Validates the `failures` section.
 
 use super::Rules;
 use crate::kernel::time::Span;
 use crate::scenario::spec::{FailureDomain, Fraction};
 
-/// The most entries of `rack`, `region` and `burst`, each.
+/// The maximum number of entries in each of `rack`, `region` and `burst`.
 const ENTRIES_MAX: usize = 4;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -36,7 +36,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 
 fn rate(rules: &mut Rules<'_>, path: &str, mtbf: Option<Span>, afr: Option<Fraction>) {
     rules.nonzero(format!("{path}.mtbf"), mtbf.unwrap_or(Span::MAX));
-    // The squares of weights must stay within floating point.
+    // Squared weights must stay within floating-point range.
     if let Some(Fraction(afr)) = afr.filter(|afr| afr.0 < 1e-9) {
         rules.fail(format!("{path}.afr"), format!("too small (got {afr}, allowed at least 1e-9)"));
     }

@@ -1,4 +1,4 @@
-//! Rules about copies for each region, consistency levels, and the fields that go with them.
+//! Validates per-region replication, consistency levels, and the related read and driver settings.
 
 use super::{Rules, WRITE_COORDINATOR};
 use crate::cluster::notice::NoticeKind;
@@ -30,15 +30,15 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         listed(rules, group);
         driver(rules, group);
     }
-    for (number, step) in spec.script.iter().enumerate() {
+    for (index, step) in spec.script.iter().enumerate() {
         if let Some(operation) = step.action.operation() {
             levels(
                 rules,
-                &format!("{}.{}", rules.steps[number], step.action.name()),
+                &format!("{}.{}", rules.steps[index], step.action.name()),
                 QuorumOverride::of_operation(&operation),
             );
-        } else if let Action::Replicate(new) = &step.action {
-            replicate(rules, &format!("{}.replicate.n", rules.steps[number]), new);
+        } else if let Action::Replicate(change) = &step.action {
+            replicate(rules, &format!("{}.replicate.n", rules.steps[index]), change);
         }
     }
     if rules.cx.is_empty() {
@@ -50,8 +50,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
 }
 
-fn known_regions(rules: &mut Rules<'_>, path: &str, copies: &PerRegion) {
-    let PerRegion::Named(named) = copies else { return };
+fn known_regions(rules: &mut Rules<'_>, path: &str, per_region: &PerRegion) {
+    let PerRegion::Named(named) = per_region else { return };
     let name_table = rules.name_table;
     for name in named.names().filter(|name| name_table.regions.iter().all(|region| region != name)) {
         let hint = suggestion(name, name_table.regions.iter().map(String::as_str));
@@ -61,29 +61,34 @@ fn known_regions(rules: &mut Rules<'_>, path: &str, copies: &PerRegion) {
 
 /// Checks that a new replication factor has the same form as the old one, and is large enough for the quorums of
 /// operations.
-fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
+fn replicate(rules: &mut Rules<'_>, path: &str, change: &Replicate) {
     let spec = rules.spec;
     let name_table = rules.name_table;
-    let (n, per_region) = new.copies(&name_table.regions);
-    if let Some(copies) = &new.per_region {
+    let (n, per_region) = change.copies(&name_table.regions);
+    if let Some(copies) = &change.per_region {
         known_regions(rules, &format!("{path}.per_region"), copies);
     }
     let has_members = |(region, copies): (&String, &u32)| *copies > 0 && name_table.holders_in(region) > 0;
     let nodes = name_table.nodes.iter().filter(|node| node.capacity > 0.0).count();
     if !(1..=u8::MAX.into()).contains(&n) {
         rules.fail(path, format!("{n} copies in all (allowed 1 to 255)"));
-    } else if new.per_region.is_none() && spec.cluster.replication.per_region.is_some() && name_table.regions.len() > 1
+    } else if change.per_region.is_none()
+        && spec.cluster.replication.per_region.is_some()
+        && name_table.regions.len() > 1
     {
         rules.fail(path, format!("the cluster has copies for each region: write {{\"per_region\": {n}}}"));
-    } else if new.per_region.is_some() && spec.cluster.replication.per_region.is_none() {
+    } else if change.per_region.is_some() && spec.cluster.replication.per_region.is_none() {
         rules.fail(path, "`cluster.replication.n` has no copies for each region: write a count");
-    } else if new.per_region.is_some() && !name_table.regions.iter().zip(&per_region).any(has_members) {
+    } else if change.per_region.is_some() && !name_table.regions.iter().zip(&per_region).any(has_members) {
         rules.fail(path, "no region with members has a copy");
-    } else if new.per_region.is_none() && n as usize > nodes {
+    } else if change.per_region.is_none() && n as usize > nodes {
         rules.fail(path, format!("{n} exceeds the {} that can hold data", pluralize(nodes, "node")));
     } else {
-        let demands = Demands::from_spec(spec, name_table);
-        let counts = demands.all().filter(|demand| demand.answers.level.is_none()).map(|demand| demand.answers.count);
+        let requirements = Demands::from_spec(spec, name_table);
+        let counts = requirements
+            .all()
+            .filter(|requirement| requirement.answers.level.is_none())
+            .map(|requirement| requirement.answers.count);
         if let Some(count) = counts.max().filter(|count| *count > n) {
             rules.notice(
                 path,
@@ -95,12 +100,12 @@ fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
     }
 }
 
-/// Checks the replication factors of regions. Returns whether consistency levels can be computed from them.
+/// Checks the per-region replication factors. Returns whether consistency levels can be computed from them.
 fn per_region(rules: &mut Rules<'_>) -> bool {
     const PATH: &str = "cluster.replication.n.per_region";
     let replication = &rules.spec.cluster.replication;
     let name_table = rules.name_table;
-    let problems = rules.cx.problems().len();
+    let errors_before = rules.cx.problems().len();
     if let Some(copies) = &replication.per_region {
         known_regions(rules, PATH, copies);
     }
@@ -123,10 +128,10 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
     }
     if replication.n > u8::MAX.into() {
         rules.fail(PATH, format!("{} copies in all (allowed at most 255)", replication.n));
-    } else if placed == 0 && rules.cx.problems().len() == problems {
+    } else if placed == 0 && rules.cx.problems().len() == errors_before {
         rules.fail(PATH, "no region with members has a copy");
     }
-    rules.cx.problems().len() == problems
+    rules.cx.problems().len() == errors_before
 }
 
 /// Checks the consistency levels that the cluster, a group or a step sets.
@@ -137,21 +142,24 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
     }
     for (field, level) in [("r", overrides.r.1), ("w", overrides.w.1)] {
         let path = format!("{path}.{field}");
-        for need in level.iter().flat_map(Level::requirements) {
-            let room = max_answers(need, replicas.copies(overrides.n));
-            let is_alone = level == Some(Level::single(Count::Number(1), Scope::HintsToo));
-            let is_regional = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
-            match (need.of, need.count) {
+        for requirement in level.iter().flat_map(Level::requirements) {
+            let available = max_answers(requirement, replicas.copies(overrides.n));
+            let is_sole_requirement = level == Some(Level::single(Count::Number(1), Scope::HintsToo));
+            let lacks_regional_factors = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
+            match (requirement.of, requirement.count) {
                 (Scope::HintsToo, _) if field == "r" => rules.fail(&path, "\"any\" is a level of writes only"),
-                (Scope::HintsToo, _) if !is_alone => {
+                (Scope::HintsToo, _) if !is_sole_requirement => {
                     rules.fail(&path, "\"hints_too\" needs the count 1 and no other need")
                 }
-                (Scope::EachRegion, _) if is_regional => {
+                (Scope::EachRegion, _) if lacks_regional_factors => {
                     rules.fail(&path, "a need of each region requires `cluster.replication.n` {\"per_region\": …}");
                 }
                 (_, Count::Number(0)) => rules.positive(&path, 0u32),
-                (_, Count::Number(count)) if u32::from(count) > room => {
-                    rules.fail(&path, format!("{count} exceeds the {} that can answer", pluralize(room, "replica")));
+                (_, Count::Number(count)) if u32::from(count) > available => {
+                    rules.fail(
+                        &path,
+                        format!("{count} exceeds the {} that can answer", pluralize(available, "replica")),
+                    );
                 }
                 _ => {}
             }
@@ -159,7 +167,7 @@ fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
     }
 }
 
-/// Checks the list of levels among which a policy chooses.
+/// Checks the lists of levels from which a policy chooses.
 fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
     let Some(choice) = &group.levels else { return };
     let path = format!("clients.{}.levels", group.name);
@@ -173,12 +181,12 @@ fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
             );
         }
         for &ListedLevel(count, level) in list.iter().flatten() {
-            let alone = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
+            let base = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
             match count {
                 Some(count) if count > n => rules.fail(format!("{path}.{field}"), format!("{count} exceeds n {n}")),
                 Some(count) => rules.positive(format!("{path}.{field}"), count),
-                None if field == "r" => levels(rules, &path, QuorumOverride { r: (None, level), ..alone }),
-                None => levels(rules, &path, QuorumOverride { w: (None, level), ..alone }),
+                None if field == "r" => levels(rules, &path, QuorumOverride { r: (None, level), ..base }),
+                None => levels(rules, &path, QuorumOverride { w: (None, level), ..base }),
             }
         }
     }
@@ -187,18 +195,19 @@ fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
     }
 }
 
-/// Checks the rules that concern the quorums of all operations together.
+/// Checks the constraints that involve the quorums of all operations together.
 fn demands(rules: &mut Rules<'_>) {
     let cluster = &rules.spec.cluster;
-    let demands = Demands::from_spec(rules.spec, rules.name_table);
+    let requirements = Demands::from_spec(rules.spec, rules.name_table);
     let holder = cluster.hints.as_on().map(|hints| hints.holder);
-    if holder == Some(HintHolder::Coordinator) && demands.writes.iter().any(|write| write.quorum == Quorum::Sloppy) {
+    if holder == Some(HintHolder::Coordinator) && requirements.writes.iter().any(|write| write.quorum == Quorum::Sloppy)
+    {
         rules.fail(
             "cluster.hints.holder",
             "coordinators keep hints only under a strict quorum: set `quorum` to \"strict\"",
         );
     }
-    if demands.writes.iter().any(|write| write.has(Scope::Local))
+    if requirements.writes.iter().any(|write| write.has(Scope::Local))
         && cluster.coordination.write_coordinator != WriteCoordinator::Contacted
     {
         let message =
@@ -210,8 +219,10 @@ fn demands(rules: &mut Rules<'_>) {
         let text = format!("{WRITE_COORDINATOR} is \"contacted\" where writes have a local level");
         rules.cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }
-    if demands.all().any(|demand| demand.answers.level.is_some()) && !demands.meet(&demands.reads, &demands.writes) {
-        let is_local = demands.all().any(|demand| demand.has(Scope::Local));
+    if requirements.all().any(|requirement| requirement.answers.level.is_some())
+        && !requirements.meet(&requirements.reads, &requirements.writes)
+    {
+        let is_local = requirements.all().any(|requirement| requirement.has(Scope::Local));
         let reason = if is_local { " (local levels meet only within one region)" } else { "" };
         let message = format!(
             "a read and a write may have no replica in common{reason}: reads may be stale, so `regular` and \
@@ -246,8 +257,9 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
         rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
     }
     let replicas = Replicas::of(rules.spec, rules.name_table);
-    let mut answers = QuorumOverride::all_of_group(group).into_iter().flat_map(|overrides| replicas.answers(overrides));
-    let is_local = answers.any(|answers| answers.level.is_some_and(|level| level.has_scope(Scope::Local)));
+    let mut responses =
+        QuorumOverride::all_of_group(group).into_iter().flat_map(|overrides| replicas.answers(overrides));
+    let is_local = responses.any(|required| required.level.is_some_and(|level| level.has_scope(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
     }
@@ -280,7 +292,8 @@ fn reads(rules: &mut Rules<'_>) {
     }
 }
 
-/// A coordinator that has been running knows its percentile. One that has just begun waits for half of the timeout.
+/// Warns about a fault that starts before the hedge delay is first computed. A warmed-up coordinator knows its latency
+/// percentile, but a new one waits for half the timeout.
 fn early_fault(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let Hedge::Percentile(HedgePercentile { every, of: HedgeSamples::Reads, at_most: None, warm: false, .. }) =
@@ -289,15 +302,15 @@ fn early_fault(rules: &mut Rules<'_>) {
         return;
     };
     let hedges = spec.cluster.reads.ask != Fanout::All && spec.clients.iter().any(|group| group.reads());
-    let is_early = |step: &Step| step.action.may_last() && step.at.is_some_and(|at| at < every);
-    if let Some(number) = spec.script.iter().position(is_early)
+    let is_early = |step: &Step| step.action.may_last() && step.at.is_some_and(|start| start < every);
+    if let Some(index) = spec.script.iter().position(is_early)
         && hedges
     {
-        let why = format!(
+        let message = format!(
             "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
              cluster that has been running"
         );
-        rules.notice(&format!("{}.at", rules.steps[number]), why);
+        rules.notice(&format!("{}.at", rules.steps[index]), message);
     }
 }
 
@@ -318,7 +331,7 @@ fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
     }
 }
 
-/// Adds a notice if an override or an axis sets an N, R or W of the cluster that no group of clients uses.
+/// Adds a notice if an override or an axis sets a cluster-wide N, R or W that no client group uses.
 fn overridden_in_vain(rules: &mut Rules<'_>) {
     for ((groups, is_unused), field) in own_quorums(rules.spec).into_iter().zip(["n", "r", "w"]) {
         let path = format!("cluster.replication.{field}");

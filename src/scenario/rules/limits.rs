@@ -10,34 +10,34 @@ use crate::scenario::spec::*;
 use crate::scenario::visit::{DistAt, distributions};
 use crate::version::VALUE_BYTES_MAX;
 
-/// The most keys that client groups may declare by count.
+/// The maximum number of keys that client groups may declare by count.
 pub(in crate::scenario) const KEYS: u64 = 1 << 26;
-/// The most sessions of all groups together.
+/// The maximum total number of sessions.
 pub(crate) const SESSIONS: u32 = 1 << 22;
-/// The most partitions, or tokens of all nodes together.
+/// The maximum number of partitions, or of tokens across all nodes.
 const PARTITIONS: u64 = 1 << 20;
-/// The most faults that repeated steps may generate.
+/// The maximum number of faults that repeated steps may generate.
 const FAULTS: u64 = 1 << 20;
 
-/// The most client groups.
+/// The maximum number of client groups.
 const GROUPS: usize = 4_096;
 
-/// Whether the lists are short enough for rules that compare each member with all others.
+/// Returns whether the lists are short enough for the rules that take quadratic time. Reports an error if not.
 pub(super) fn check_list_lengths(spec: &Spec, tree: &Node, cx: &mut Errors) -> bool {
-    let of_nodes: BTreeSet<&Name> = match &spec.cluster.nodes {
+    let node_regions: BTreeSet<&Name> = match &spec.cluster.nodes {
         Nodes::Count(_) => BTreeSet::new(),
         Nodes::List(nodes) => nodes.iter().filter_map(|node| node.0.region.as_ref()).collect(),
     };
     let lists = [
         ("cluster.regions", spec.cluster.regions.len(), "regions", REGIONS_MAX as usize),
-        ("cluster.nodes", of_nodes.len(), "regions", REGIONS_MAX as usize),
+        ("cluster.nodes", node_regions.len(), "regions", REGIONS_MAX as usize),
         ("clients", spec.clients.len(), "groups", GROUPS),
     ];
-    let long = lists.into_iter().find(|(_, count, _, most)| count > most);
-    if let Some((path, count, what, most)) = long {
-        cx.error_in(tree, path, format!("{count} {what} (allowed at most {most})"));
+    let too_long = lists.into_iter().find(|(_, count, _, limit)| count > limit);
+    if let Some((path, count, noun, limit)) = too_long {
+        cx.error_in(tree, path, format!("{count} {noun} (allowed at most {limit})"));
     }
-    long.is_none()
+    too_long.is_none()
 }
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -46,7 +46,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     check_total(rules, "sessions", SESSIONS.into(), sessions.collect());
     let keys =
         spec.clients.iter().filter_map(|group| Some((format!("clients.{}.keys", group.name), group.keys.count()?)));
-    // The keys of a sample are counted when its files are read.
+    // With sampling, keys are counted later, when the data files are read.
     if spec.sample.is_none_or(|sample| sample == 1) {
         check_total(rules, "keys", KEYS, keys.collect());
     }
@@ -64,22 +64,22 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
 }
 
-/// Reports too many sessions once traces have added theirs. Each step of a script may have a session of its own.
+/// Checks the session limit after traces have added their sessions. Each script step may have its own session.
 pub(in crate::scenario) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Errors) {
-    let of_groups: u64 = spec.clients.iter().map(|group| u64::from(group.count)).sum();
-    let sessions = of_groups + spec.script.iter().filter(|step| step.client.is_some()).count() as u64;
+    let group_sessions: u64 = spec.clients.iter().map(|group| u64::from(group.count)).sum();
+    let sessions = group_sessions + spec.script.iter().filter(|step| step.client.is_some()).count() as u64;
     if sessions > SESSIONS.into() {
         cx.error_in(tree, "clients", format!("{sessions} sessions (allowed at most {SESSIONS})"));
     }
 }
 
-/// If the parts add up to more than `most`, reports an error at the largest part.
-fn check_total(rules: &mut Rules<'_>, what: &str, most: u64, parts: Vec<(String, u32)>) {
+/// Reports an error at the largest part if the parts add up to more than `limit`.
+fn check_total(rules: &mut Rules<'_>, noun: &str, limit: u64, parts: Vec<(String, u32)>) {
     let total: u64 = parts.iter().map(|(_, count)| u64::from(*count)).sum();
     if let Some((path, _)) = parts.into_iter().max_by_key(|(_, count)| *count)
-        && total > most
+        && total > limit
     {
-        rules.fail(path, format!("{total} {what} (allowed at most {most})"));
+        rules.fail(path, format!("{total} {noun} (allowed at most {limit})"));
     }
 }
 
@@ -98,7 +98,7 @@ fn ring(rules: &mut Rules<'_>) {
     }
 }
 
-/// The largest size among the parameters of a distribution. Draws from its tail may be larger, and are truncated later.
+/// Returns the largest size among a distribution's parameters. Tail samples may be larger, and are truncated later.
 fn named(dist: &DistSpec<Size>) -> Option<u64> {
     let sizes: &[Size] = match dist {
         DistSpec::Constant(size) => &[*size],
@@ -106,7 +106,7 @@ fn named(dist: &DistSpec<Size>) -> Option<u64> {
         DistSpec::Exponential(exponential) => return exponential.mean.map(|mean| mean.0),
         DistSpec::Normal(normal) => &[normal.mean],
         DistSpec::Lognormal(lognormal) => &[lognormal.median],
-        DistSpec::Pareto(law) | DistSpec::Weibull(law) => &[law.scale],
+        DistSpec::Pareto(params) | DistSpec::Weibull(params) => &[params.scale],
         DistSpec::Gamma(gamma) => &[gamma.mean],
         DistSpec::Shifted(shifted) => &[shifted.by],
         DistSpec::Quantiles(quantiles) => {

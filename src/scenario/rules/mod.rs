@@ -1,7 +1,7 @@
-//! Rules between fields: everything that must be right before the first event.
+//! Cross-field validation of a scenario, which runs before the simulation starts.
 //!
-//! Each rule names the fields or steps that do not fit together. What is merely worth knowing is a
-//! notice. The order of the rules is the order of the file.
+//! Each error names the fields or steps that conflict. Findings that are only informational become notices. The rules
+//! run in the order of the file's sections.
 
 mod cluster;
 mod failures;
@@ -32,7 +32,7 @@ use crate::measure::humanize::truncated_list;
 
 pub(super) const WRITE_COORDINATOR: &str = "cluster.coordination.write_coordinator";
 
-/// Checks one setting: errors and notices go to `cx`.
+/// Validates one setting, and adds its errors and notices to `cx`.
 pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     if !limits::check_list_lengths(spec, tree, cx) {
         return;
@@ -50,17 +50,17 @@ pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     limits::check(&mut rules);
 }
 
-/// The path of each step, by its name or its index in the file. The indices count `null` entries, which the decoded
-/// script omits.
+/// Returns the path of each step, using its name or its index in the file. Indices count `null` entries, which the
+/// decoded script omits.
 fn step_paths(tree: &Node, count: usize) -> Vec<String> {
     let Some(Value::List(list)) = tree.get("script").map(|node| &node.value) else {
-        return (0..count).map(|number| format!("script.{number}")).collect();
+        return (0..count).map(|index| format!("script.{index}")).collect();
     };
     let present = list.iter().enumerate().filter(|(_, node)| node.value != Value::Null);
-    present.map(|(number, node)| format!("script.{}", super::containers::member_name(number, node))).collect()
+    present.map(|(index, node)| format!("script.{}", super::containers::member_name(index, node))).collect()
 }
 
-/// The scenario that the rules check, and the collector of their errors.
+/// The scenario being validated, and the collector for its errors and notices.
 struct Rules<'a> {
     spec: &'a Spec,
     tree: &'a Node,
@@ -81,7 +81,7 @@ impl Rules<'_> {
         self.cx.notice_of_kind(NoticeKind::Other, &format!("{path}: {}", message.as_ref()));
     }
 
-    /// Records that a field is set and changes nothing.
+    /// Records a notice that a field is set but has no effect.
     fn idle_field(&mut self, path: &str, message: impl AsRef<str>) {
         let notice = Notice::new(NoticeKind::IdleField, format!("{path}: {}", message.as_ref()));
         self.cx.add_notice(notice.with_subject(NoticeSubject::Field(path.into())));
@@ -98,33 +98,33 @@ impl Rules<'_> {
         }
     }
 
-    /// Reports an error if a duration is 0: with such a period the run would never end.
+    /// Reports an error if a duration is 0, since a run with such a period would never end.
     fn nonzero(&mut self, path: impl Into<String>, span: Span) {
         if span == Span::ZERO {
             self.fail(path, "must be longer than 0s");
         }
     }
 
-    /// The name of a step in messages.
-    fn step_name(&self, number: usize) -> &str {
-        self.steps[number].trim_start_matches("script.")
+    /// Returns the name of a step for use in messages.
+    fn step_name(&self, index: usize) -> &str {
+        self.steps[index].trim_start_matches("script.")
     }
 
     /// Looks up a node by name, and reports an error if it is unknown.
     fn node(&mut self, path: &str, name: &str) -> Option<usize> {
         let node = self.name_table.node(name);
         if node.is_none() {
-            let is_new = path.ends_with(".join.node") || path.ends_with(".replace.with");
-            if is_new && name == ANY_SPARE {
+            let is_new_member = path.ends_with(".join.node") || path.ends_with(".replace.with");
+            if is_new_member && name == ANY_SPARE {
                 self.fail(path, format!("no spare is left; {}", spare_advice(self.name_table)));
                 return None;
             }
-            let hint = if is_new && super::errors::nearest(name, [ANY_SPARE]).is_some() {
+            let hint = if is_new_member && super::errors::nearest(name, [ANY_SPARE]).is_some() {
                 suggestion(name, [ANY_SPARE])
-            } else if is_new {
+            } else if is_new_member {
                 format!("; {}", spare_advice(self.name_table))
-            } else if let Some(free) = self.free_name_for_role(name) {
-                format!("; it only names a role, so write `{free}` in its place, in `roles` and in the script")
+            } else if let Some(unused_name) = self.free_name_for_role(name) {
+                format!("; it only names a role, so write `{unused_name}` in its place, in `roles` and in the script")
             } else {
                 suggestion(name, self.name_table.node_names())
             };
@@ -133,7 +133,8 @@ impl Rules<'_> {
         node
     }
 
-    /// For a role whose name no node has: the name of a node without a role, and another one for each such role.
+    /// If `name` is a role that matches no node, suggests a node that has no role. Each such role gets a different
+    /// node.
     fn free_name_for_role(&self, name: &str) -> Option<&str> {
         let places = &self.spec.roles.as_ref()?.places;
         let mut orphans = places.0.iter().filter(|(role, _)| self.name_table.node(role).is_none());
@@ -147,24 +148,24 @@ impl Rules<'_> {
     }
 
     /// Reports unknown names in a selector, and a selector that selects nothing.
-    fn selector(&mut self, path: &str, selector: &Selector, clients_too: bool) {
-        let problems = self.cx.problems().len();
-        for (number, part) in selector.0.iter().enumerate() {
-            let path = if selector.0.len() > 1 { format!("{path}.{number}") } else { path.to_string() };
-            self.select(&path, part, clients_too);
+    fn selector(&mut self, path: &str, selector: &Selector, allow_clients: bool) {
+        let errors_before = self.cx.problems().len();
+        for (index, term) in selector.0.iter().enumerate() {
+            let path = if selector.0.len() > 1 { format!("{path}.{index}") } else { path.to_string() };
+            self.select(&path, term, allow_clients);
         }
         let nodes = self.name_table.nodes_of(selector);
-        let clients = !self.name_table.clients_of(selector).is_empty();
-        if self.cx.problems().len() == problems && nodes.is_some_and(|nodes| nodes.is_empty()) && !clients {
+        let has_clients = !self.name_table.clients_of(selector).is_empty();
+        if self.cx.problems().len() == errors_before && nodes.is_some_and(|nodes| nodes.is_empty()) && !has_clients {
             self.fail(path, "selects nothing");
         }
     }
 
-    fn select(&mut self, path: &str, part: &Select, clients_too: bool) {
+    fn select(&mut self, path: &str, term: &Select, allow_clients: bool) {
         let name_table = self.name_table;
-        match part {
+        match term {
             Select::All | Select::Replicas(_) => {}
-            Select::Node(name) => match missing_prefix(name_table, name, clients_too) {
+            Select::Node(name) => match missing_prefix(name_table, name, allow_clients) {
                 Some(prefix) => self.fail(path, format!("unknown node \"{name}\"; did you mean `{prefix}:{name}`?")),
                 None => self.known(path, name),
             },
@@ -177,9 +178,9 @@ impl Rules<'_> {
                 self.fail(path, format!("unknown region \"{name}\"{hint}"));
             }
             Select::Rack(_) | Select::Region(_) => {}
-            Select::Client(_) | Select::Clients if !clients_too => {
+            Select::Client(_) | Select::Clients if !allow_clients => {
                 let field = path.rsplit('.').find(|name| name.parse::<usize>().is_err()).unwrap_or(path);
-                self.fail(path, format!("`{field}` takes nodes here, not clients (got \"{part}\")"));
+                self.fail(path, format!("`{field}` takes nodes here, not clients (got \"{term}\")"));
             }
             Select::Client(name) => {
                 let known = || name_table.groups.iter().chain(&name_table.scripted).map(String::as_str);
@@ -189,33 +190,33 @@ impl Rules<'_> {
                 }
             }
             Select::Clients => {}
-            Select::Some(count, of) => {
-                self.select(path, of, false);
-                let there = name_table.nodes_of(&Selector(vec![(**of).clone()])).map(|nodes| nodes.len());
-                if there.is_some_and(|there| there < *count as usize) {
-                    self.fail(path, format!("{part} selects more nodes than there are ({})", there.unwrap_or(0)));
+            Select::Some(count, inner) => {
+                self.select(path, inner, false);
+                let available = name_table.nodes_of(&Selector(vec![(**inner).clone()])).map(|nodes| nodes.len());
+                if available.is_some_and(|available| available < *count as usize) {
+                    self.fail(path, format!("{term} selects more nodes than there are ({})", available.unwrap_or(0)));
                 }
             }
         }
     }
 }
 
-/// The prefix with which a selector takes a name that no node has.
-fn missing_prefix(names: &NameTable, name: &str, clients_too: bool) -> Option<&'static str> {
+/// Returns the selector prefix that would make `name` valid, if it is not the name of a node.
+fn missing_prefix(names: &NameTable, name: &str, allow_clients: bool) -> Option<&'static str> {
     if names.node(name).is_some() {
         return None;
     }
     let is_client = names.groups.iter().chain(&names.scripted).any(|client| client == name);
     match names.place_prefix(name) {
-        None if clients_too && is_client => Some("client"),
+        None if allow_clients && is_client => Some("client"),
         prefix => prefix,
     }
 }
 
-/// Says which nodes may become members, and how to get another.
+/// Formats a hint that lists the spare nodes and explains how to add another.
 fn spare_advice(names: &NameTable) -> String {
     let spares: Vec<_> = names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()).collect();
-    let more = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
-    let known = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
-    format!("a new member must be a spare node{known}, and {more}")
+    let how_to_add = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
+    let spare_list = if spares.is_empty() { String::new() } else { format!(" ({})", truncated_list(spares, 4)) };
+    format!("a new member must be a spare node{spare_list}, and {how_to_add}")
 }

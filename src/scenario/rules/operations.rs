@@ -1,4 +1,4 @@
-//! Rules about clients and their operations: quorums, weights, keys, and how many there will be.
+//! Validates clients and their operations (quorums, weights, keys and total count), and the parameters of chaos.
 
 use super::Rules;
 use super::cluster::{finite, quorum};
@@ -8,7 +8,7 @@ use crate::protocol::config::{Fanout, ReadOrder};
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::spec::*;
 
-/// The limit on operations, beyond which a session could not number them.
+/// The maximum number of operations, beyond which a session could not number them.
 pub(in crate::scenario) const MAX_OPERATIONS: f64 = 4_294_967_296.0;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -18,9 +18,9 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         workload(rules, group);
         shared_coordinator(rules, group);
     }
-    for number in 0..spec.script.len() {
-        step_quorum(rules, number);
-        load(rules, number);
+    for index in 0..spec.script.len() {
+        step_quorum(rules, index);
+        load(rules, index);
     }
     if let Some(chaos) = &spec.chaos {
         self::chaos(rules, chaos);
@@ -58,8 +58,8 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
         if open.rate.events <= 0.0 {
             rules.fail(format!("{path}.arrival.open.rate"), "must be greater than 0");
         }
-        for (number, phase) in open.phases.iter().enumerate() {
-            let path = format!("{path}.arrival.open.phases.{number}");
+        for (index, phase) in open.phases.iter().enumerate() {
+            let path = format!("{path}.arrival.open.phases.{index}");
             rules.nonzero(format!("{path}.for"), phase.for_);
             rules.nonzero(format!("{path}.every"), phase.every.unwrap_or(Span::MAX));
         }
@@ -71,7 +71,7 @@ fn client(rules: &mut Rules<'_>, group: &ClientGroup) {
     }
 }
 
-/// The most keys of a multi-get.
+/// The maximum number of keys in a multi-get.
 const FAN_OUT_MAX: u32 = 10_000;
 
 /// Checks the fields that modify a group's `mix`, `keys` and `arrival`.
@@ -104,8 +104,8 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
 /// independent clients could.
 fn shared_coordinator(rules: &mut Rules<'_>, group: &ClientGroup) {
     let reads = &rules.spec.cluster.reads;
-    let learns = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
-    if learns && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
+    let is_adaptive = !matches!(reads.order, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Random);
+    if is_adaptive && reads.ask != Fanout::All && group.count > 1 && matches!(group.routing, Routing::ClientDriven(_)) {
         let text = format!(
             "the {} sessions share one coordinator, so `cluster.reads.order` knows the reads of all; \
              independent clients know less, and need a group each",
@@ -120,44 +120,48 @@ fn own_quorum(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
     if overrides.n.is_none() && overrides.r == (None, None) && overrides.w == (None, None) {
         return;
     }
-    let longest = longest_list(rules, path, overrides.n);
+    let list_len = longest_list(rules, path, overrides.n);
     let base = &rules.spec.cluster.replication;
-    let answers = Replicas::of(rules.spec, rules.name_table).answers(overrides);
-    // Levels have rules of their own.
-    let [r, w] = [(overrides.r, answers[0]), (overrides.w, answers[1])]
-        .map(|((count, _), answers)| count.unwrap_or(answers.count.clamp(1, longest.max(1))));
-    let before = rules.cx.problems().len();
-    quorum(rules, path, longest, r, w);
-    let meets = |n: u32, r: u32, w: u32| u64::from(r) + u64::from(w) > u64::from(n);
-    let are_counts = answers.iter().all(|answers| answers.level.is_none());
-    if rules.cx.problems().len() == before && are_counts && !meets(longest, r, w) && meets(base.n, base.r, base.w) {
-        rules.partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {longest}): reads may be stale"));
+    let responses = Replicas::of(rules.spec, rules.name_table).answers(overrides);
+    // Consistency levels are validated separately.
+    let [r, w] = [(overrides.r, responses[0]), (overrides.w, responses[1])]
+        .map(|((count, _), responses)| count.unwrap_or(responses.count.clamp(1, list_len.max(1))));
+    let errors_before = rules.cx.problems().len();
+    quorum(rules, path, list_len, r, w);
+    let overlaps = |n: u32, r: u32, w: u32| u64::from(r) + u64::from(w) > u64::from(n);
+    let are_counts = responses.iter().all(|responses| responses.level.is_none());
+    if rules.cx.problems().len() == errors_before
+        && are_counts
+        && !overlaps(list_len, r, w)
+        && overlaps(base.n, base.r, base.w)
+    {
+        rules.partial_quorum(path, format!("partial quorum (r {r} + w {w} ≤ n {list_len}): reads may be stale"));
     }
 }
 
-/// The length of the preference list that operations with this `n` use. Reports an error if there are too few nodes.
+/// Returns the length of the preference list for operations with this `n`. Reports an error if there are too few nodes.
 fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
-    let usual = rules.spec.cluster.replication.n;
+    let cluster_n = rules.spec.cluster.replication.n;
     let holders = rules.name_table.holders();
-    let longest = n.unwrap_or(usual);
-    if longest > usual && longest as usize > holders {
-        rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", pluralize(holders, "member")));
+    let list_len = n.unwrap_or(cluster_n);
+    if list_len > cluster_n && list_len as usize > holders {
+        rules.fail(format!("{path}.n"), format!("{list_len} is more than the {}", pluralize(holders, "member")));
     }
-    longest
+    list_len
 }
 
-fn step_quorum(rules: &mut Rules<'_>, number: usize) {
-    let step = &rules.spec.script[number];
+fn step_quorum(rules: &mut Rules<'_>, index: usize) {
+    let step = &rules.spec.script[index];
     let action = &step.action;
-    let path = format!("{}.{}", rules.steps[number], action.name());
+    let path = format!("{}.{}", rules.steps[index], action.name());
     let Some(Operation { n, r, w, .. }) = action.operation() else { return };
-    let longest = longest_list(rules, &path, *n);
+    let list_len = longest_list(rules, &path, *n);
     rules.positive(format!("{path}.n"), n.unwrap_or(1));
     for (field, value) in [("r", r), ("w", w)] {
         let Some(value) = *value else { continue };
         rules.positive(format!("{path}.{field}"), value);
-        if value > longest {
-            rules.fail(format!("{path}.{field}"), format!("{value} exceeds n {longest}"));
+        if value > list_len {
+            rules.fail(format!("{path}.{field}"), format!("{value} exceeds n {list_len}"));
         }
     }
 }
@@ -165,10 +169,10 @@ fn step_quorum(rules: &mut Rules<'_>, number: usize) {
 /// The largest load factor. With a larger one, a run would not finish in practice.
 const LOAD_FACTOR_MAX: f64 = 1e3;
 
-fn load(rules: &mut Rules<'_>, number: usize) {
+fn load(rules: &mut Rules<'_>, index: usize) {
     let spec = rules.spec;
-    let Action::Load(LoadChange { factor, hot }) = spec.script[number].action else { return };
-    let path = format!("{}.load", rules.steps[number]);
+    let Action::Load(LoadChange { factor, hot }) = spec.script[index].action else { return };
+    let path = format!("{}.load", rules.steps[index]);
     let is_open = |group: &&ClientGroup| matches!(group.arrival, Arrival::Open(_));
     if !(0.0..=LOAD_FACTOR_MAX).contains(&factor) {
         rules.fail(format!("{path}.factor"), format!("out of range (got {factor}, allowed 0 to {LOAD_FACTOR_MAX})"));
@@ -207,7 +211,7 @@ fn chaos(rules: &mut Rules<'_>, chaos: &Chaos) {
     }
 }
 
-/// `duration` × rates, with phases, must stay below 2^32 operations.
+/// Checks that the expected number of operations (`duration` × rate, including phases) does not exceed 2^32.
 fn estimate(rules: &mut Rules<'_>) {
     let Some(duration) = rules.spec.duration else { return };
     let mut total = 0.0;
@@ -215,17 +219,17 @@ fn estimate(rules: &mut Rules<'_>) {
     for group in &rules.spec.clients {
         let Arrival::Open(open) = &group.arrival else { continue };
         let stop = group.stop.unwrap_or(duration).min(duration);
-        let active = stop.0.saturating_sub(group.start.0) as f64 / 1e9;
-        // Phases that overlap multiply; the mean factor of each is an estimate that is good enough.
+        let active_secs = stop.0.saturating_sub(group.start.0) as f64 / 1e9;
+        // The factors of overlapping phases multiply. The product of their means is a good enough estimate.
         let factor: f64 = open.phases.iter().map(|phase| mean_factor(phase, stop)).product();
         let mut operations =
-            open.rate.per_second() * active * factor / f64::from(rules.spec.sample.unwrap_or(1).max(1));
+            open.rate.per_second() * active_secs * factor / f64::from(rules.spec.sample.unwrap_or(1).max(1));
         if let Some(limit) = group.operations.0 {
             operations = operations.min(limit as f64 * f64::from(group.count));
         }
         operations *= group.operations_per_arrival();
         total += operations;
-        if largest.as_ref().is_none_or(|(most, _)| operations > *most) {
+        if largest.as_ref().is_none_or(|(max, _)| operations > *max) {
             largest = Some((operations, format!("clients.{}.arrival.open.rate", group.name)));
         }
     }

@@ -1,4 +1,4 @@
-//! Rules about names: each thing that is named exists, and no two of a kind share a name.
+//! Validates names: every reference must resolve, and names of the same kind must be unique.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,8 @@ use crate::scenario::spec::*;
 pub(super) fn check(rules: &mut Rules<'_>) {
     keys(rules);
     clients(rules);
-    for number in 0..rules.spec.script.len() {
-        step(rules, number);
+    for index in 0..rules.spec.script.len() {
+        step(rules, index);
     }
     unique_steps(rules);
     chaos(rules);
@@ -28,10 +28,10 @@ fn keys(rules: &mut Rules<'_>) {
 
 fn clients(rules: &mut Rules<'_>) {
     let groups = &rules.spec.clients;
-    for (number, group) in groups.iter().enumerate() {
+    for (index, group) in groups.iter().enumerate() {
         let path = format!("clients.{}", group.name);
-        if groups[..number].iter().any(|earlier| earlier.name == group.name) {
-            rules.fail(format!("clients.{number}.name"), format!("two groups have the name \"{}\"", group.name));
+        if groups[..index].iter().any(|earlier| earlier.name == group.name) {
+            rules.fail(format!("clients.{index}.name"), format!("two groups have the name \"{}\"", group.name));
         }
         if rules.name_table.scripted_number(&group.name).is_some() {
             rules.fail(format!("{path}.name"), format!("\"{}\" is also a scripted client", group.name));
@@ -69,17 +69,19 @@ fn clients(rules: &mut Rules<'_>) {
 }
 
 /// Checks the nodes, selectors and other steps that a step refers to.
-fn step(rules: &mut Rules<'_>, number: usize) {
+fn step(rules: &mut Rules<'_>, index: usize) {
     let spec = rules.spec;
-    let step = &spec.script[number];
-    let path = rules.steps[number].clone();
+    let step = &spec.script[index];
+    let path = rules.steps[index].clone();
     let action = &step.action;
-    let here = format!("{path}.{}", action.name());
+    let action_path = format!("{path}.{}", action.name());
     match action {
-        Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => operation(rules, &here, number),
+        Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => {
+            operation(rules, &action_path, index)
+        }
         Action::Inspect(inspect) => {
             if let Some(node) = &inspect.node {
-                rules.known(&format!("{here}.node"), node);
+                rules.known(&format!("{action_path}.node"), node);
             }
         }
         Action::Crash(Crash { nodes, .. })
@@ -88,101 +90,101 @@ fn step(rules: &mut Rules<'_>, number: usize) {
         | Action::Pause(NodesOnly { nodes })
         | Action::Slow(Slow { nodes, .. })
         | Action::DiskError(DiskError { nodes, .. })
-        | Action::Cleanup(NodesOnly { nodes }) => rules.selector(&format!("{here}.nodes"), nodes, false),
-        Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{here}.nodes"), nodes, true),
+        | Action::Cleanup(NodesOnly { nodes }) => rules.selector(&format!("{action_path}.nodes"), nodes, false),
+        Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{action_path}.nodes"), nodes, true),
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
             if let Some(between) = between {
-                groups(rules, &here, between, matches!(action, Action::Cut(_)));
+                groups(rules, &action_path, between, matches!(action, Action::Cut(_)));
             }
             if let Some(end) = from {
-                rules.selector(&format!("{here}.from"), end, true);
+                rules.selector(&format!("{action_path}.from"), end, true);
             }
             if let Some(end) = to {
-                rules.selector(&format!("{here}.to"), end, true);
+                rules.selector(&format!("{action_path}.to"), end, true);
             }
         }
         Action::Join(admin) | Action::Leave(admin) => {
-            rules.node(&format!("{here}.node"), &admin.node);
+            rules.node(&format!("{action_path}.node"), &admin.node);
             if let Some(via) = &admin.via {
-                rules.known(&format!("{here}.via"), via);
+                rules.known(&format!("{action_path}.via"), via);
             }
         }
         Action::Replace(replace) => {
-            rules.node(&format!("{here}.node"), &replace.node);
-            rules.node(&format!("{here}.with"), &replace.with);
+            rules.node(&format!("{action_path}.node"), &replace.node);
+            rules.node(&format!("{action_path}.with"), &replace.with);
             if let Some(via) = &replace.via {
-                rules.known(&format!("{here}.via"), via);
+                rules.known(&format!("{action_path}.via"), via);
             }
         }
         Action::Repair(RepairRanges { nodes, with }) => {
-            rules.selector(&format!("{here}.nodes"), nodes, false);
+            rules.selector(&format!("{action_path}.nodes"), nodes, false);
             if let Some(with) = with {
-                rules.selector(&format!("{here}.with"), with, false);
+                rules.selector(&format!("{action_path}.with"), with, false);
             }
         }
         Action::Replicate(_) | Action::Load(_) => {}
         Action::Run(run) => {
-            rules.node(&format!("{here}.node"), &run.node);
+            rules.node(&format!("{action_path}.node"), &run.node);
             if let Some(with) = &run.with {
-                rules.known(&format!("{here}.with"), with);
+                rules.known(&format!("{action_path}.with"), with);
             }
         }
     }
     if let Some(after) = &step.after {
-        earlier_step(rules, &format!("{path}.after"), after, number);
+        earlier_step(rules, &format!("{path}.after"), after, index);
     }
     if let Some(expect) = &step.expect {
         expected_nodes(rules, &format!("{path}.expect"), expect);
     }
 }
 
-fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
-    let Some(Operation { key, via, reaches, legs, context, .. }) = rules.spec.script[number].action.operation() else {
+fn operation(rules: &mut Rules<'_>, action_path: &str, index: usize) {
+    let Some(Operation { key, via, reaches, legs, context, .. }) = rules.spec.script[index].action.operation() else {
         return;
     };
     if let Some(via) = via {
-        rules.known(&format!("{here}.via"), via);
+        rules.known(&format!("{action_path}.via"), via);
     }
-    for (number, node) in reaches.iter().flatten().enumerate() {
-        rules.node(&format!("{here}.reaches.{number}"), node);
+    for (index, node) in reaches.iter().flatten().enumerate() {
+        rules.node(&format!("{action_path}.reaches.{index}"), node);
     }
-    let picks = rules.spec.script[number].picks.iter();
+    let picks = rules.spec.script[index].picks.iter();
     for (field, nodes) in picks.flat_map(|picks| [("asks", &picks.asks), ("forwards_to", &picks.forwards_to)]) {
-        let step = here.rsplit_once('.').map_or(here, |(step, _)| step);
-        for (at, node) in nodes.iter().enumerate() {
-            rules.node(&format!("{step}.picks.{field}.{at}"), node);
+        let step = action_path.rsplit_once('.').map_or(action_path, |(step, _)| step);
+        for (position, node) in nodes.iter().enumerate() {
+            rules.node(&format!("{step}.picks.{field}.{position}"), node);
         }
     }
     for (leg, fate) in legs.iter().flat_map(Map::iter) {
         if let LegFates::ByNode(nodes) = fate {
             for node in nodes.names() {
-                rules.known(&format!("{here}.legs.{leg}.{node}"), node);
+                rules.known(&format!("{action_path}.legs.{leg}.{node}"), node);
             }
         }
     }
     let Some(PutContext::Step(name)) = context else { return };
-    let path = format!("{here}.context");
-    if let Some(found) = earlier_step(rules, &path, name, number)
-        && !rules.spec.script[found].action.is_operation()
+    let path = format!("{action_path}.context");
+    if let Some(source) = earlier_step(rules, &path, name, index)
+        && !rules.spec.script[source].action.is_operation()
     {
         rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
-    } else if let Some(other) = rules.spec.foreign_key_in_context(&rules.spec.script[number]) {
+    } else if let Some(other) = rules.spec.foreign_key_in_context(&rules.spec.script[index]) {
         let risk = "so it may replace writes that nobody has seen";
         rules.notice(&path, format!("this write of {key:?} carries the context of the key {other:?}, {risk}"));
     }
 }
 
-/// A step that is referred to must stand earlier in the list.
-fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, number: usize) -> Option<usize> {
+/// Resolves a reference from step `index` to the step `name`, which must come earlier in the script.
+fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, index: usize) -> Option<usize> {
     let script = &rules.spec.script;
     let message = match rules.step_numbers.get(name) {
-        Some(&found) if found < number => return Some(found),
-        // A suggestion compares all names, which is wasted once errors are only counted.
+        Some(&found) if found < index => return Some(found),
+        // Computing a suggestion compares all names, which is wasted work once errors are only being counted.
         _ if rules.cx.is_full() => String::new(),
-        Some(&found) if found == number => format!("step {name:?} cannot wait for itself"),
+        Some(&found) if found == index => format!("step {name:?} cannot wait for itself"),
         Some(_) => format!("step {name:?} comes later in the list (allowed an earlier one)"),
         None => {
-            let known: Vec<&str> = script[..number].iter().filter_map(|step| step.name.as_deref()).collect();
+            let known: Vec<&str> = script[..index].iter().filter_map(|step| step.name.as_deref()).collect();
             format!("unknown step {name:?}{}", suggestion(name, known))
         }
     };
@@ -191,30 +193,30 @@ fn earlier_step(rules: &mut Rules<'_>, path: &str, name: &str, number: usize) ->
 }
 
 /// Checks the groups of a cut or link fault: all names are known, and no node is in two groups.
-fn groups(rules: &mut Rules<'_>, here: &str, between: &[Selector], cut: bool) {
+fn groups(rules: &mut Rules<'_>, action_path: &str, between: &[Selector], is_cut: bool) {
     let name_table = rules.name_table;
     let mut first_paths: BTreeMap<String, String> = BTreeMap::new();
-    let mut certain = true;
-    for (number, group) in between.iter().enumerate() {
-        let path = format!("{here}.between.{number}");
+    let mut is_deterministic = true;
+    for (index, group) in between.iter().enumerate() {
+        let path = format!("{action_path}.between.{index}");
         rules.selector(&path, group, true);
         let nodes = name_table.nodes_of(group);
-        certain &= nodes.is_some();
+        is_deterministic &= nodes.is_some();
         let nodes = nodes.unwrap_or_default().into_iter().map(|node| format!("node {:?}", name_table.nodes[node].name));
         let clients = name_table.clients_of(group).into_iter().map(|client| format!("client {client:?}"));
-        for who in nodes.chain(clients).collect::<Vec<_>>() {
-            if let Some(first) = first_paths.insert(who.clone(), path.clone()) {
-                rules.fail(path.clone(), format!("{who} is also in {first}"));
+        for member in nodes.chain(clients).collect::<Vec<_>>() {
+            if let Some(first) = first_paths.insert(member.clone(), path.clone()) {
+                rules.fail(path.clone(), format!("{member} is also in {first}"));
             }
         }
     }
-    if cut && certain && rules.cx.is_empty() {
-        let seen_by_all: Vec<&str> =
+    if is_cut && is_deterministic && rules.cx.is_empty() {
+        let ungrouped: Vec<&str> =
             name_table.node_names().filter(|name| !first_paths.contains_key(&format!("node {name:?}"))).collect();
-        if !seen_by_all.is_empty() {
-            let shown = seen_by_all.iter().take(8).copied().collect::<Vec<_>>().join(", ");
-            let more = if seen_by_all.len() > 8 { " …" } else { "" };
-            rules.notice(here, format!("in no group, so not cut off from any node: {shown}{more}"));
+        if !ungrouped.is_empty() {
+            let names = ungrouped.iter().take(8).copied().collect::<Vec<_>>().join(", ");
+            let ellipsis = if ungrouped.len() > 8 { " …" } else { "" };
+            rules.notice(action_path, format!("in no group, so not cut off from any node: {names}{ellipsis}"));
         }
     }
 }
@@ -222,8 +224,8 @@ fn groups(rules: &mut Rules<'_>, here: &str, between: &[Selector], cut: bool) {
 fn expected_nodes(rules: &mut Rules<'_>, path: &str, expect: &StepExpect) {
     let lists = [("list", &expect.list), ("members", &expect.members), ("suspects", &expect.suspects)];
     for (field, list) in lists {
-        for (number, node) in list.iter().flatten().enumerate() {
-            rules.node(&format!("{path}.{field}.{number}"), node);
+        for (index, node) in list.iter().flatten().enumerate() {
+            rules.node(&format!("{path}.{field}.{index}"), node);
         }
     }
     if let Some(node) = &expect.coordinator {
@@ -236,30 +238,30 @@ fn expected_nodes(rules: &mut Rules<'_>, path: &str, expect: &StepExpect) {
         rules.node(&format!("{path}.{field}.{node}"), node);
     }
     for (stand_in, owners) in expect.hints.iter().flat_map(Map::iter) {
-        for (number, owner) in owners.iter().enumerate() {
-            rules.node(&format!("{path}.hints.{stand_in}.{number}"), owner);
+        for (index, owner) in owners.iter().enumerate() {
+            rules.node(&format!("{path}.hints.{stand_in}.{index}"), owner);
         }
     }
-    for (number, version) in expect.versions.iter().flatten().enumerate() {
+    for (index, version) in expect.versions.iter().flatten().enumerate() {
         let clock = version.clock.iter().flat_map(Map::names);
         for node in clock {
-            rules.known(&format!("{path}.versions.{number}.clock.{node}"), node);
+            rules.known(&format!("{path}.versions.{index}.clock.{node}"), node);
         }
         if let Some((node, _)) = version.dot.as_deref().and_then(|dot| dot.split_once(':')) {
-            rules.node(&format!("{path}.versions.{number}.dot"), node);
+            rules.node(&format!("{path}.versions.{index}.dot"), node);
         }
     }
 }
 
 fn unique_steps(rules: &mut Rules<'_>) {
-    let mut known: BTreeMap<&str, usize> = BTreeMap::new();
-    for (number, step) in rules.spec.script.iter().enumerate() {
+    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    for (index, step) in rules.spec.script.iter().enumerate() {
         let Some(name) = step.name.as_deref() else { continue };
-        if let Some(first) = known.insert(name, number) {
-            rules.fail(rules.steps[number].clone(), format!("steps {first} and {number} have the name {name:?}"));
+        if let Some(first) = seen.insert(name, index) {
+            rules.fail(rules.steps[index].clone(), format!("steps {first} and {index} have the name {name:?}"));
         }
         if RESERVED_WINDOWS.contains(&name) && step.action.may_last() {
-            rules.fail(format!("{}.name", rules.steps[number]), format!("{name:?} is the name of a built-in window"));
+            rules.fail(format!("{}.name", rules.steps[index]), format!("{name:?} is the name of a built-in window"));
         }
     }
 }
@@ -285,8 +287,8 @@ fn windows(rules: &mut Rules<'_>) {
         if RESERVED_WINDOWS.contains(&name) {
             rules.fail(path.clone(), "this is the name of a built-in window");
         }
-        let nonzero = |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && lasts(step);
-        if rules.spec.script.iter().any(|step| nonzero(&step)) {
+        let has_same_window = |step: &&Step| step.name.as_ref().is_some_and(|step| step.0 == name) && lasts(step);
+        if rules.spec.script.iter().any(|step| has_same_window(&step)) {
             rules.fail(path.clone(), "a step with this name already defines a window");
         }
         if window.from >= window.to {
@@ -295,7 +297,7 @@ fn windows(rules: &mut Rules<'_>) {
     }
 }
 
-/// Whether a named step is a window: a fault other than a wipe, a change of the members, or a repair.
+/// Returns whether a step, if named, defines a window: a fault other than a wipe, a membership change, or a repair.
 pub(in crate::scenario) fn lasts(step: &Step) -> bool {
     match &step.action {
         Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) => true,
@@ -307,10 +309,10 @@ pub(in crate::scenario) fn lasts(step: &Step) -> bool {
 fn expectations(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let numbered = crate::scenario::expectations::numbered(rules.tree, &spec.expect);
-    for (number, expectation) in numbered {
-        let path = format!("expect.{number}");
+    for (index, expectation) in numbered {
+        let path = format!("expect.{index}");
         let versus = expectation.versus.as_ref();
-        let here = [
+        let sides = [
             (path.clone(), expectation.window.as_ref(), expectation.client.as_ref(), expectation.node.as_ref()),
             (
                 format!("{path}.versus"),
@@ -319,7 +321,7 @@ fn expectations(rules: &mut Rules<'_>) {
                 versus.and_then(|versus| versus.node.as_ref()),
             ),
         ];
-        for (path, window, client, node) in here {
+        for (path, window, client, node) in sides {
             if let Some(window) = window {
                 known_window(rules, &format!("{path}.window"), window);
             }
@@ -346,12 +348,12 @@ fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
     let steps = spec.script.iter().filter(|step| lasts(step)).filter_map(|step| step.name.as_deref());
     let built_in = RESERVED_WINDOWS.into_iter().chain(["recovery"]);
     let known: Vec<&str> = built_in.chain(steps).chain(spec.windows.names()).collect();
-    // Cases have different scripts, and `cases::check` sees that one of them has the window.
+    // Cases have different scripts, so `cases::check` verifies that one of them has the window.
     if known.contains(&name) || spec.has_cases() {
         return;
     }
-    let endless = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
-    let message = if endless {
+    let is_step = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
+    let message = if is_step {
         format!("step {name:?} has no end, so it is not a window – give it `for`")
     } else {
         format!("unknown window {name:?}{}", suggestion(name, known))

@@ -1,4 +1,4 @@
-//! Rules about `sample`, and about real sizes without it.
+//! Validates `sample`, and warns if `cluster.data` is set without it.
 
 use super::Rules;
 use crate::scenario::spec::*;
@@ -19,8 +19,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         return;
     }
     for group in &spec.clients {
-        if let Some((field, why)) = sampling_obstacle(group) {
-            rules.fail(format!("clients.{}.{field}", group.name), format!("cannot be sampled: {why}"));
+        if let Some((field, reason)) = sampling_obstacle(group) {
+            rules.fail(format!("clients.{}.{field}", group.name), format!("cannot be sampled: {reason}"));
         }
     }
     if spec.cluster.hints.as_on().is_some_and(|hints| hints.throttle.is_none())
@@ -30,15 +30,16 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     }
 }
 
-/// The field that keeps a group from being sampled, and why.
+/// Returns the field that prevents a group from being sampled, and the reason.
 fn sampling_obstacle(group: &ClientGroup) -> Option<(&'static str, &'static str)> {
     match &group.arrival {
         Arrival::Closed(_) => Some(("arrival", "closed clients have no rate to divide – make them `open`")),
         Arrival::Trace(_) => Some(("arrival", "a trace has no rate to divide")),
-        Arrival::Open(_) => unsampled_keys(&group.keys).map(|why| ("keys", why)),
+        Arrival::Open(_) => unsampled_keys(&group.keys).map(|reason| ("keys", reason)),
     }
 }
 
+/// Returns the reason why `keys` cannot be sampled, if any.
 pub(in crate::scenario) fn unsampled_keys(keys: &KeyChoice) -> Option<&'static str> {
     match keys {
         KeyChoice::Latest(_) => Some("the newest keys have no fixed ranks – use `zipf`"),

@@ -1,4 +1,4 @@
-//! Rules about time: when steps happen, and whether their nodes are in a suitable state then.
+//! Validates timing: when steps run, and whether their nodes are in a suitable state at that time.
 
 mod voided;
 
@@ -20,10 +20,10 @@ fn durations(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     let Some(duration) = spec.duration else {
         if !spec.clients.is_empty() || spec.chaos.is_some() {
-            let what = if spec.clients.is_empty() { "chaos" } else { "clients" };
+            let section = if spec.clients.is_empty() { "chaos" } else { "clients" };
             rules.fail(
                 "",
-                format!("field `duration` is missing: it is required with `{what}`; add `\"duration\": \"10s\"`"),
+                format!("field `duration` is missing: it is required with `{section}`; add `\"duration\": \"10s\"`"),
             );
         }
         return;
@@ -64,7 +64,8 @@ fn durations(rules: &mut Rules<'_>) {
     }
 }
 
-/// The most that repeated steps may prolong a run that has no `duration` and must simulate gossip or repairs.
+/// The maximum time by which repeated steps may extend a run that has no `duration` and must simulate gossip or
+/// repairs.
 const REPEATED_MAX: Span = Span::from_secs(365 * 86_400);
 
 fn has_background_work(spec: &Spec) -> bool {
@@ -75,8 +76,8 @@ fn has_background_work(spec: &Spec) -> bool {
 /// Checks that all steps lie within the run.
 fn steps(rules: &mut Rules<'_>) {
     let spec = rules.spec;
-    for (number, step) in spec.script.iter().enumerate() {
-        let path = rules.steps[number].clone();
+    for (index, step) in spec.script.iter().enumerate() {
+        let path = rules.steps[index].clone();
         if let Action::Replace(replace) = &step.action
             && let Some([old, new]) = rules.name_table.in_different_racks(&replace.node, &replace.with)
         {
@@ -102,18 +103,18 @@ fn steps(rules: &mut Rules<'_>) {
                 rules.fail(format!("{path}.repeat.every"), reason);
             }
         }
-        let (Some(at), Some(duration)) = (step.at, spec.duration) else { continue };
-        let inspect = matches!(step.action, Action::Inspect(_));
-        let settled = Span(duration.0.saturating_add(spec.settle.0));
-        if inspect && at > settled {
-            rules.fail(format!("{path}.at"), format!("{at} is after the end of the run, {settled}"));
-        } else if !inspect && at >= duration {
-            rules.fail(format!("{path}.at"), format!("{at} is not before the end of `duration` {duration}"));
+        let (Some(start), Some(duration)) = (step.at, spec.duration) else { continue };
+        let is_inspect = matches!(step.action, Action::Inspect(_));
+        let run_end = Span(duration.0.saturating_add(spec.settle.0));
+        if is_inspect && start > run_end {
+            rules.fail(format!("{path}.at"), format!("{start} is after the end of the run, {run_end}"));
+        } else if !is_inspect && start >= duration {
+            rules.fail(format!("{path}.at"), format!("{start} is not before the end of `duration` {duration}"));
         }
-        let last = step.repeat.as_ref().map(|repeat| {
-            at.0.saturating_add(repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1))))
+        let last_start = step.repeat.as_ref().map(|repeat| {
+            start.0.saturating_add(repeat.every.0.saturating_mul(u64::from(repeat.times.saturating_sub(1))))
         });
-        if last.is_some_and(|last| last >= duration.0 && at < duration) {
+        if last_start.is_some_and(|last_start| last_start >= duration.0 && start < duration) {
             rules.fail(
                 format!("{path}.repeat"),
                 format!("the last repetition is not before the end of `duration` {duration}"),
@@ -122,13 +123,13 @@ fn steps(rules: &mut Rules<'_>) {
     }
 }
 
-/// What is known of a node at a time.
+/// The statically known state of a node at some point in the script.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct NodeState {
-    /// The step that took the node down, and the time at which it comes back.
+    /// The step that crashed the node, and the time at which it restarts, if scheduled.
     down: Option<(usize, Option<Span>)>,
     member: bool,
-    /// The step that made it a member, or took it out.
+    /// The step that last changed the node's membership.
     changed_by: Option<usize>,
     /// Whether the node's state depends on a random choice or an unknown time.
     uncertain: bool,
@@ -146,23 +147,23 @@ fn node_states(rules: &mut Rules<'_>) {
         .map(|node| NodeState { down: None, member: node.member, changed_by: None, uncertain: false })
         .collect();
     let mut order: Vec<(Span, usize)> = Vec::new();
-    for (number, step) in spec.script.iter().enumerate() {
+    for (index, step) in spec.script.iter().enumerate() {
         match step.at {
-            Some(at) if step.repeat.is_none() && step.in_turn.is_none() => order.push((at, number)),
+            Some(start) if step.repeat.is_none() && step.in_turn.is_none() => order.push((start, index)),
             _ => touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true),
         }
     }
-    sort::by_key(&mut order, |(at, _)| *at);
+    sort::by_key(&mut order, |(start, _)| *start);
     let mut leaves: Vec<usize> = Vec::new();
     let joins_may_fail = joins_may_fail(spec);
-    for (at, number) in order {
+    for (start, index) in order {
         for state in &mut node_states {
-            if matches!(state.down, Some((_, Some(until))) if until <= at) {
+            if matches!(state.down, Some((_, Some(until))) if until <= start) {
                 state.down = None;
             }
         }
-        let step = &spec.script[number];
-        let path = rules.steps[number].clone();
+        let step = &spec.script[index];
+        let path = rules.steps[index].clone();
         match &step.action {
             Action::Crash(Crash { nodes, .. }) | Action::Restart(NodesOnly { nodes })
                 if name_table.nodes_of(nodes).is_none() =>
@@ -175,7 +176,7 @@ fn node_states(rules: &mut Rules<'_>) {
                 touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
             }
             Action::Crash(Crash { nodes, .. }) => {
-                let until = step.for_.map(|length| Span(at.0.saturating_add(length.0)));
+                let until = step.for_.map(|length| Span(start.0.saturating_add(length.0)));
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
                     if let (Some((earlier, _)), false) = (node_states[node].down, node_states[node].uncertain) {
                         let name = &name_table.nodes[node].name;
@@ -183,7 +184,7 @@ fn node_states(rules: &mut Rules<'_>) {
                         let message = format!("node {name:?} is already down, since step {earlier}");
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
-                    node_states[node].down = Some((number, until));
+                    node_states[node].down = Some((index, until));
                 }
             }
             Action::Restart(NodesOnly { nodes }) => {
@@ -196,19 +197,19 @@ fn node_states(rules: &mut Rules<'_>) {
                 }
             }
             Action::Join(admin) => {
-                membership(rules, &format!("{path}.join.node"), &admin.node, true, number, &mut node_states);
+                membership(rules, &format!("{path}.join.node"), &admin.node, true, index, &mut node_states);
                 if let Some(node) = name_table.node(&admin.node) {
                     node_states[node].uncertain |= joins_may_fail;
                 }
             }
             Action::Leave(admin) => {
-                membership(rules, &format!("{path}.leave.node"), &admin.node, false, number, &mut node_states);
-                leaves.push(number);
+                membership(rules, &format!("{path}.leave.node"), &admin.node, false, index, &mut node_states);
+                leaves.push(index);
                 enough_left(rules, &format!("{path}.leave"), &leaves, &node_states);
             }
             Action::Replace(replace) => {
-                membership(rules, &format!("{path}.replace.node"), &replace.node, false, number, &mut node_states);
-                membership(rules, &format!("{path}.replace.with"), &replace.with, true, number, &mut node_states);
+                membership(rules, &format!("{path}.replace.node"), &replace.node, false, index, &mut node_states);
+                membership(rules, &format!("{path}.replace.with"), &replace.with, true, index, &mut node_states);
             }
             Action::Get(_)
             | Action::Put(_)
@@ -230,23 +231,23 @@ fn node_states(rules: &mut Rules<'_>) {
     }
 }
 
-/// Whether a crash may fail a join, so that a script has reason to repeat it.
+/// Returns whether a crash may make a join fail, in which case a script may legitimately repeat the join.
 fn joins_may_fail(spec: &Spec) -> bool {
     let crashes = spec.script.iter().any(|step| spec.cluster.storage.ends_processes_in(&step.action));
     spec.cluster.transfer.source_crash_fails_join && (crashes || spec.chaos.is_some() || spec.failures.is_some())
 }
 
-/// The nodes that a step may change.
+/// Returns the nodes whose state a step may change.
 fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
     let name_table = rules.name_table;
-    let everyone = || (0..name_table.nodes.len()).collect::<Vec<_>>();
+    let all_nodes = || (0..name_table.nodes.len()).collect::<Vec<_>>();
     match &step.action {
         Action::DiskError(_) if !rules.spec.cluster.storage.stops_on_error => Vec::new(),
         Action::Crash(Crash { nodes, .. })
         | Action::Restart(NodesOnly { nodes })
         | Action::DiskError(DiskError { nodes, .. }) => match name_table.nodes_of(nodes) {
             Some(nodes) => nodes.into_iter().collect(),
-            None => everyone(),
+            None => all_nodes(),
         },
         Action::Join(admin) | Action::Leave(admin) => name_table.node(&admin.node).into_iter().collect(),
         Action::Replace(replace) => {
@@ -271,46 +272,47 @@ fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
     }
 }
 
-/// Step `number` makes a node a member, or takes it out.
+/// Records that step `index` adds or removes a member, and reports an error if the node is already in that state.
 fn membership(
     rules: &mut Rules<'_>,
     path: &str,
     name: &str,
     member: bool,
-    number: usize,
+    index: usize,
     node_states: &mut [NodeState],
 ) {
     let Some(node) = rules.name_table.node(name) else { return };
     let state = &mut node_states[node];
-    // A command that was refused may be given again.
+    // A refused command may be issued again.
     let may_be_refused =
         state.changed_by.is_some() && rules.spec.cluster.membership.commands != AdminCommandPolicy::Forced;
     if state.member == member && !state.uncertain && !may_be_refused {
         let since = state.changed_by.map(|earlier| format!(", since step {}", rules.step_name(earlier)));
-        let what = if member { "is already a member" } else { "is not a member" };
-        rules.fail(path, format!("node {name:?} {what}{}", since.unwrap_or_default()));
+        let problem = if member { "is already a member" } else { "is not a member" };
+        rules.fail(path, format!("node {name:?} {problem}{}", since.unwrap_or_default()));
     }
     state.member = member;
-    state.changed_by = Some(number);
+    state.changed_by = Some(index);
 }
 
 fn enough_left(rules: &mut Rules<'_>, path: &str, leaves: &[usize], node_states: &[NodeState]) {
-    let left =
+    let remaining =
         || node_states.iter().zip(&rules.name_table.nodes).filter(|(state, node)| state.member && node.capacity > 0.0);
-    if let Some(copies) = &rules.spec.cluster.replication.per_region {
-        if left().all(|(_, node)| copies.of(std::slice::from_ref(&node.region)) == [0]) {
+    if let Some(per_region) = &rules.spec.cluster.replication.per_region {
+        if remaining().all(|(_, node)| per_region.of(std::slice::from_ref(&node.region)) == [0]) {
             rules.fail(path, "this would leave no member in a region that has copies");
         }
         return;
     }
-    let left = left().count();
+    let remaining = remaining().count();
     let n = rules.spec.cluster.replication.n;
     // A cluster that never had enough members has been reported already.
-    if left >= n as usize || rules.name_table.holders() < n as usize {
+    if remaining >= n as usize || rules.name_table.holders() < n as usize {
         return;
     }
-    let names: Vec<&str> = leaves.iter().map(|number| rules.step_name(*number)).collect();
+    let names: Vec<&str> = leaves.iter().map(|index| rules.step_name(*index)).collect();
     let steps = if names.len() == 1 { format!("step {}", names[0]) } else { format!("steps {}", names.join(", ")) };
-    let message = format!("{steps} would leave {}, fewer than cluster.replication.n {n}", pluralize(left, "member"));
+    let message =
+        format!("{steps} would leave {}, fewer than cluster.replication.n {n}", pluralize(remaining, "member"));
     rules.fail(path, message);
 }

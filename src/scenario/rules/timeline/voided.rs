@@ -1,5 +1,6 @@
-//! Steps that do less than they seem to say, as far as that is known before the run. The run itself reports faults without
-//! any effect, and commands that no node carries out.
+//! Warns about steps that have less effect than they appear to, where that is known before the run.
+//!
+//! The run itself reports faults that have no effect and commands that no node executes.
 
 use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
@@ -10,26 +11,26 @@ use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;
-    for (number, step) in spec.script.iter().enumerate() {
-        for (field, why) in voided(&spec.cluster, &step.action).into_iter().chain(idle_picks(&spec.cluster, step)) {
+    for (index, step) in spec.script.iter().enumerate() {
+        for (field, reason) in voided(&spec.cluster, &step.action).into_iter().chain(idle_picks(&spec.cluster, step)) {
             rules.cx.notice_of_kind(
                 crate::cluster::notice::NoticeKind::Untested,
-                &format!("{}.{field}: {why}", rules.steps[number]),
+                &format!("{}.{field}: {reason}", rules.steps[index]),
             );
         }
-        let mut parts = selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
+        let mut terms = selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
         if step.repeat.as_ref().is_some_and(|repeat| repeat.times > 1)
-            && let Some(drawn) = parts.find(|part| matches!(part, Select::Some(..)))
+            && let Some(random_term) = terms.find(|term| matches!(term, Select::Some(..)))
         {
-            let why = format!(
-                "`{drawn}` is drawn once in a run, so every repetition hits the same nodes; for others use `in_turn` or `chaos`"
+            let reason = format!(
+                "`{random_term}` is drawn once in a run, so every repetition hits the same nodes; for others use `in_turn` or `chaos`"
             );
-            rules.notice(&format!("{}.repeat", rules.steps[number]), why);
+            rules.notice(&format!("{}.repeat", rules.steps[index]), reason);
         }
     }
 }
 
-/// The fields of a step that have no effect with this cluster's configuration, each with the reason.
+/// Returns the fields of an action that have no effect with this cluster configuration, each with the reason.
 fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str)> {
     let storage = &cluster.storage;
     let hints = cluster.hints.as_on();
@@ -81,10 +82,10 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
         | Action::Replicate(_)
         | Action::Load(_) => Vec::new(),
     };
-    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
+    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, reason)| (field, reason)).collect()
 }
 
-/// The picks of a step where chance decides nothing, each with the reason.
+/// Returns the `picks` of a step that do not correspond to a random choice, each with the reason.
 fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
     let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
     let reads = matches!(step.action, Action::Get(_) | Action::Update(_));
@@ -107,10 +108,10 @@ fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str
             "has an effect only on a read whose `read_repair.chance` is between 0 and 1",
         ),
     ];
-    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
+    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, reason)| (field, reason)).collect()
 }
 
-/// The selectors of a fault.
+/// Returns the selectors of a fault.
 fn selectors(action: &Action) -> Vec<&Selector> {
     match action {
         Action::Crash(Crash { nodes, .. })

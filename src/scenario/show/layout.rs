@@ -1,4 +1,4 @@
-//! The size of a figure on paper, as `plot` and `show` spell it.
+//! Parses and validates the printed size of a figure, for both `plot` and `show`.
 
 use crate::plot::Sheet;
 use crate::scenario::input_error::InputError;
@@ -8,13 +8,14 @@ use crate::scenario::numbers::parse_number;
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Layout {
-    /// The width of the drawing; the default suits a screen.
+    /// The width of the drawing. The default is suitable for a screen.
     pub width: Option<f64>,
-    /// The height of the drawing; by default as much as its content needs.
+    /// The height of the drawing. By default, it fits the content.
     pub height: Option<f64>,
-    /// The size of the smallest text: by default 9 pt, and 7 pt with a width, or 14 pt in a figure from 200 mm on.
+    /// The size of the smallest text. Defaults to 9 pt, to 7 pt if `width` is set, or to 14 pt for a figure at least
+    /// 200 mm wide.
     pub font_size: Option<f64>,
-    /// Leaves out title and notes, which belong in a caption.
+    /// Omits the title and notes, so that they can go in a caption.
     pub no_title: bool,
     /// Keeps SVG text as text instead of outlines, so the viewer needs the fonts.
     pub keep_text: bool,
@@ -23,13 +24,13 @@ pub struct Layout {
 /// The range of widths at which a drawing with 12-pixel text is legible and can be rendered.
 const WIDTHS: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
 
-/// The size of text in a figure whose width is given, in pixels: 7 pt.
+/// The default text size of a figure with an explicit width, in pixels (7 pt).
 const PRINTED_TEXT: f64 = 7.0 * 96.0 / 72.0;
 
 impl Layout {
-    /// This layout, with what it leaves open taken from another.
+    /// Returns this layout with its unset fields taken from `other`.
     pub(crate) fn or(&self, other: &Layout) -> Layout {
-        // A height was chosen for its width.
+        // Don't inherit a height that was chosen for a different width.
         let height = if self.width.is_none() { self.height.or(other.height) } else { self.height };
         Layout {
             width: self.width.or(other.width),
@@ -40,30 +41,31 @@ impl Layout {
         }
     }
 
-    /// The page geometry of a figure. A figure as wide as a slide gets larger text.
+    /// Returns the page geometry of a figure. A figure as wide as a slide gets larger text.
     pub(crate) fn figure_sheet(&self) -> Result<Sheet, InputError> {
         let is_slide = self.width.is_some_and(|width| Sheet { width, ..Sheet::default() }.is_wide());
         let font_size = self.font_size.or(is_slide.then_some(14.0 * 96.0 / 72.0));
         Layout { font_size, ..*self }.sheet(Sheet::default().width)
     }
 
-    /// The page geometry of a drawing whose default width is `width`.
+    /// Returns the page geometry of a drawing whose default width is `width`.
     pub(crate) fn sheet(&self, width: f64) -> Result<Sheet, InputError> {
         let Layout { height, no_title, keep_text, .. } = *self;
         let text = self.font_size.unwrap_or(if self.width.is_some() { PRINTED_TEXT } else { Sheet::default().text });
         let sheet =
             Sheet { width: self.width.unwrap_or(width), height, text, has_title: !no_title, has_text: keep_text };
-        let in_mm = |width: &f64| width * sheet.scale() * 25.4 / 96.0;
+        let to_mm = |width: &f64| width * sheet.scale() * 25.4 / 96.0;
         if !(text > 0.0 && WIDTHS.contains(&(sheet.width / sheet.scale()))) {
-            let least = in_mm(WIDTHS.start()).ceil();
-            let most = in_mm(WIDTHS.end()).floor();
-            return Err(InputError::new(format!("with this size of text it must be from {least}mm to {most}mm"))
-                .field("--width"));
+            let min = to_mm(WIDTHS.start()).ceil();
+            let max = to_mm(WIDTHS.end()).floor();
+            return Err(
+                InputError::new(format!("with this size of text it must be from {min}mm to {max}mm")).field("--width")
+            );
         }
         if height.is_some_and(|height| height / sheet.scale() > *WIDTHS.end()) {
             return Err(InputError::new(format!(
                 "with this size of text it must be at most {}mm",
-                in_mm(WIDTHS.end()).floor()
+                to_mm(WIDTHS.end()).floor()
             ))
             .field("--height"));
         }
@@ -71,7 +73,7 @@ impl Layout {
     }
 }
 
-/// Reads a length such as `84mm`, in pixels.
+/// Parses a length such as `84mm` into pixels.
 pub(crate) fn length(text: &str) -> Result<f64, InputError> {
     const UNITS: [(&str, f64); 5] =
         [("mm", 96.0 / 25.4), ("cm", 96.0 / 2.54), ("in", 96.0), ("pt", 96.0 / 72.0), ("px", 1.0)];

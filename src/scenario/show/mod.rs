@@ -26,17 +26,18 @@ use options::{
 };
 use parts::Parts;
 
-/// The most values that the series of a run may have: buckets × series.
+/// The maximum number of values in all time series of a run (buckets × series).
 const SERIES_VALUES_MAX: u64 = 100_000;
 
-/// The largest file of reference curves, in bytes. The summary of the results holds its text.
+/// The maximum size of a reference curve file, in bytes. Its text is embedded in the results summary.
 const REFERENCE_MAX: usize = 1 << 20;
 
+/// The resolved columns, figures and time series, and the data that runs must record for them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shown {
-    /// The columns that were asked for, by the scenario and then by options.
+    /// The requested columns: first those from the scenario, then those from options.
     pub columns: Vec<Query>,
-    /// These columns for each name that has asked: one for a number, and several for a topic.
+    /// The columns grouped by the name that requested them: one column for a metric, and several for a topic.
     pub columns_by_name: Vec<Vec<Query>>,
     /// Whether these columns replace the automatically chosen ones.
     pub replaces_columns: bool,
@@ -44,9 +45,9 @@ pub(crate) struct Shown {
     /// The rules of `show.style`.
     pub styles: Vec<String>,
     pub series: Vec<Query>,
-    /// What runs must store besides the usual numbers.
+    /// The metrics that runs must store in addition to the default ones.
     pub numbers: Vec<Query>,
-    /// Usual numbers whose histograms runs must store too, each as the P99 of its distribution.
+    /// The default metrics whose histograms runs must also store, each identified by the P99 of its distribution.
     pub pooled: Vec<Query>,
     /// Whether runs record the latency breakdown, for a table or a figure.
     pub records_tail: bool,
@@ -54,7 +55,7 @@ pub(crate) struct Shown {
     pub tail_windows: Vec<String>,
 }
 
-/// The path of a field that is wrong, and why.
+/// The path of an invalid field, and its error.
 pub(super) type FieldProblem = (String, InputError);
 
 fn add<T: PartialEq>(list: &mut Vec<T>, item: T) {
@@ -63,120 +64,121 @@ fn add<T: PartialEq>(list: &mut Vec<T>, item: T) {
     }
 }
 
-/// Of a topic, only the numbers that can be recorded over time.
-fn series_named(text: &str, parts: &Parts) -> Result<Vec<Query>, InputError> {
+/// Resolves an entry of `series`. A topic yields only the metrics that can be recorded over time.
+fn series_named(text: &str, catalog: &Parts) -> Result<Vec<Query>, InputError> {
     let queries =
-        ShownName::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, parts)?;
+        ShownName::parse(text)?.queries_split_by(name::TopicSplit { by_time: true, by_node: false }, catalog)?;
     successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
 }
 
 fn parts_of(settings: &[Setting]) -> Parts {
-    let mut parts = Parts::default();
+    let mut catalog = Parts::default();
     for setting in settings {
-        parts.add(&setting.spec);
+        catalog.add(&setting.spec);
     }
-    parts
+    catalog
 }
 
 impl Shown {
-    /// Whether the scenario has a table or figures of its own.
+    /// Returns whether the scenario declares its own table or figures.
     pub fn is_declared(&self) -> bool {
         self.replaces_columns || !self.figures.is_empty()
     }
     /// Resolves the valid entries of `series` and `show`, and returns the errors of the others.
     pub(super) fn from_spec(base: &Spec, settings: &[Setting], source: &dyn Source) -> (Shown, Vec<FieldProblem>) {
-        let mut shown = Shown::default();
-        let mut wrong = Vec::new();
+        let mut config = Shown::default();
+        let mut errors = Vec::new();
         if settings.iter().any(|setting| (&setting.spec.series, &setting.spec.show) != (&base.series, &base.show)) {
-            wrong.push(("sweep.axes".into(), InputError::new("an axis cannot vary `series` or `show`")));
+            errors.push(("sweep.axes".into(), InputError::new("an axis cannot vary `series` or `show`")));
         }
         if base.series.is_empty() && base.show.is_none() {
-            return (shown, wrong);
+            return (config, errors);
         }
-        let parts = parts_of(settings);
-        for (number, text) in base.series.iter().enumerate() {
-            let added = series_named(text, &parts).and_then(|queries| shown.add_series(queries, &parts, settings));
-            wrong.extend(added.err().map(|error| (format!("series.{number}"), error)));
+        let catalog = parts_of(settings);
+        for (index, text) in base.series.iter().enumerate() {
+            let result =
+                series_named(text, &catalog).and_then(|queries| config.add_series(queries, &catalog, settings));
+            errors.extend(result.err().map(|error| (format!("series.{index}"), error)));
         }
-        for (number, text) in base.show.iter().flat_map(|show| &show.metrics).enumerate() {
-            let added = ShownName::parse(text).and_then(|name| shown.add_columns(&name, &parts));
-            wrong.extend(added.err().map(|error| (format!("show.metrics.{number}"), error)));
+        for (index, text) in base.show.iter().flat_map(|show| &show.metrics).enumerate() {
+            let result = ShownName::parse(text).and_then(|name| config.add_columns(&name, &catalog));
+            errors.extend(result.err().map(|error| (format!("show.metrics.{index}"), error)));
         }
-        shown.replaces_columns = !shown.columns.is_empty();
-        let problem_of_defaults = base.show.as_ref().and_then(|show| check_defaults(show).err());
-        let show = if problem_of_defaults.is_none() { base.show.as_ref() } else { None };
-        for (number, (show, figure)) in
+        config.replaces_columns = !config.columns.is_empty();
+        let defaults_error = base.show.as_ref().and_then(|show| check_defaults(show).err());
+        let show = if defaults_error.is_none() { base.show.as_ref() } else { None };
+        for (index, (show, figure)) in
             show.into_iter().flat_map(|show| show.figures.iter().map(move |figure| (show, figure))).enumerate()
         {
-            let is_table = FigureOptions::from_spec(figure, number).kind().is_ok_and(|kind| kind == Kind::Table);
+            let is_table = FigureOptions::from_spec(figure, index).kind().is_ok_and(|kind| kind == Kind::Table);
             let figure = &show.completed(figure, is_table);
-            let files = figure.reference.iter().flat_map(|all| all.as_slice());
-            let added =
+            let files = figure.reference.iter().flat_map(|list| list.as_slice());
+            let result =
                 files.map(|file| reference(&file.file, source)).collect::<Result<_, _>>().and_then(|references| {
-                    let mut options = FigureOptions { references, ..FigureOptions::from_spec(figure, number) };
+                    let mut options = FigureOptions { references, ..FigureOptions::from_spec(figure, index) };
                     options.name_axes(&axis_paths(base));
-                    shown.add_figure(options, base, &parts, settings)
+                    config.add_figure(options, base, &catalog, settings)
                 });
-            wrong.extend(added.err().map(|(field, error)| (format!("show.figures.{number}.{field}"), error)));
+            errors.extend(result.err().map(|(field, error)| (format!("show.figures.{index}.{field}"), error)));
         }
-        wrong.extend(problem_of_defaults.map(|(field, error)| (format!("show.{field}"), error)));
-        for rule in base.show.iter().flat_map(|show| &show.style).flat_map(|all| all.as_slice()) {
+        errors.extend(defaults_error.map(|(field, error)| (format!("show.{field}"), error)));
+        for rule in base.show.iter().flat_map(|show| &show.style).flat_map(|list| list.as_slice()) {
             match StyleChange::parse(rule) {
-                Ok(_) => shown.styles.push(rule.clone()),
-                Err(error) => wrong.push(("show.style".into(), error)),
+                Ok(_) => config.styles.push(rule.clone()),
+                Err(error) => errors.push(("show.style".into(), error)),
             }
         }
-        (shown, wrong)
+        (config, errors)
     }
 
-    pub fn add_columns(&mut self, name: &ShownName, parts: &Parts) -> Result<(), InputError> {
+    pub fn add_columns(&mut self, name: &ShownName, catalog: &Parts) -> Result<(), InputError> {
         if let ShownName::Tail { window } = name {
-            parts.check_window(window)?;
+            catalog.check_window(window)?;
             self.records_tail = true;
             add(&mut self.tail_windows, window.clone());
             return Ok(());
         }
-        let queries = name.queries(parts)?;
+        let queries = name.queries(catalog)?;
         for query in &queries {
-            self.store(query, parts);
+            self.store(query, catalog);
             add(&mut self.columns, query.clone());
         }
         self.columns_by_name.push(queries);
         Ok(())
     }
 
-    pub fn store(&mut self, query: &Query, parts: &Parts) {
-        if !parts.stores(query) {
-            add(&mut self.numbers, parts.stored_name(query));
-        } else if let Some(of) = query.metric.pooled_from()
+    pub fn store(&mut self, query: &Query, catalog: &Parts) {
+        if !catalog.stores(query) {
+            add(&mut self.numbers, catalog.stored_name(query));
+        } else if let Some(distribution) = query.metric.pooled_from()
             && query.metric.quantile().is_some_and(|q| q < 1.0)
-            && !parts.stores_samples(query)
+            && !catalog.stores_samples(query)
         {
-            add(&mut self.pooled, Query { metric: of.p99(), ..parts.stored_name(query) });
+            add(&mut self.pooled, Query { metric: distribution.p99(), ..catalog.stored_name(query) });
         }
     }
 
-    fn add_series(&mut self, more: Vec<Query>, parts: &Parts, settings: &[Setting]) -> Result<(), InputError> {
-        more.iter().try_for_each(check_series)?;
+    fn add_series(&mut self, new_queries: Vec<Query>, catalog: &Parts, settings: &[Setting]) -> Result<(), InputError> {
+        new_queries.iter().try_for_each(check_series)?;
         let mut queries = self.series.clone();
-        for query in more {
+        for query in new_queries {
             add(&mut queries, query);
         }
-        // For such series, a run keeps the loads or levels of all nodes until it ends.
-        let keeps_nodes = |query: &Query| {
+        // For these series, a run keeps the load or level of every node until it ends.
+        let is_per_node = |query: &Query| {
             query.metric.is_of_balance() || query.metric.has_nodes() && query.metric.has_windows_on_request()
         };
-        let series = queries.len().max(if queries.iter().any(keeps_nodes) { parts.nodes.len() } else { 0 }) as u64;
+        let series = queries.len().max(if queries.iter().any(is_per_node) { catalog.nodes.len() } else { 0 }) as u64;
         for Setting { spec, .. } in settings {
             let duration = spec.duration.ok_or_else(|| InputError::new("a series needs `duration`"))?;
             let buckets = duration.0.saturating_add(spec.settle.0).div_ceil(spec.measure.bucket.0);
             if buckets.saturating_mul(series) > SERIES_VALUES_MAX {
-                let each = if series > queries.len() as u64 {
+                let detail = if series > queries.len() as u64 {
                     ", with one for each node in a series of balance or of a level"
                 } else {
                     ""
                 };
-                let error = InputError::new(format!("{} buckets × {series} series{each}", with_commas(buckets)));
+                let error = InputError::new(format!("{} buckets × {series} series{detail}", with_commas(buckets)));
                 return Err(error
                     .allowed(format!("at most {} values", with_commas(SERIES_VALUES_MAX)))
                     .hint("raise `measure.bucket`"));
@@ -190,7 +192,7 @@ impl Shown {
         &mut self,
         options: FigureOptions,
         base: &Spec,
-        parts: &Parts,
+        catalog: &Parts,
         settings: &[Setting],
     ) -> Result<(), OptionError> {
         check_options(&options)?;
@@ -203,23 +205,23 @@ impl Shown {
                 .try_for_each(|(axis, value)| check_point(base, axis, value))
                 .map_err(|error| (field, error))?;
         }
-        options.window.iter().try_for_each(|name| parts.check_window(name)).map_err(|error| ("window", error))?;
+        options.window.iter().try_for_each(|name| catalog.check_window(name)).map_err(|error| ("window", error))?;
         if let Some(window) = tail::figure_window(&options)? {
-            parts.check_window(&window).map_err(|error| ("y", error))?;
+            catalog.check_window(&window).map_err(|error| ("y", error))?;
             self.records_tail = true;
         } else if !options.y.is_empty() {
             let axes: Vec<_> = base.sweep.axes.iter().map(|axis| (&*axis.name, points_of(axis).len())).collect();
-            let figure = CustomFigure::from_options(&options, &axes, parts)?;
+            let figure = CustomFigure::from_options(&options, &axes, catalog)?;
             match figure.x {
-                Abscissa::Time => self.add_series(figure.queries(), parts, settings).map_err(|error| ("y", error))?,
-                _ => figure.queries().iter().for_each(|query| self.store(query, parts)),
+                Abscissa::Time => self.add_series(figure.queries(), catalog, settings).map_err(|error| ("y", error))?,
+                _ => figure.queries().iter().for_each(|query| self.store(query, catalog)),
             }
         }
         self.figures.push(options);
         Ok(())
     }
 
-    /// The names of all that runs record on demand.
+    /// Returns the names of everything that runs record only on request.
     pub fn recorded(&self) -> Vec<String> {
         let series = self.series.iter().map(|query| format!("{query} over time"));
         let mut names: Vec<String> =
@@ -230,7 +232,7 @@ impl Shown {
         names
     }
 
-    /// The names of the histograms among those.
+    /// Returns the names of the histograms that runs record only on request.
     pub fn histograms(&self) -> Vec<String> {
         self.pooled.iter().map(|query| format!("the histogram of {query}").replacen(".p99", "", 1)).collect()
     }
@@ -242,7 +244,9 @@ impl Loaded {
     }
 }
 
-/// The name and the text of a file of reference curves. It is no data file of the runs, so an edit keeps those valid.
+/// Loads a reference curve file, and returns its name and text. It is not a data file of the runs, so editing it does
+/// not
+/// invalidate them.
 fn reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
     let read = || {
         let text = text::decode(source.file(file).map_err(InputError::new)?, REFERENCE_MAX)?.text;
@@ -251,43 +255,45 @@ fn reference(file: &str, source: &dyn Source) -> Result<(String, String), Option
     read().map_err(|error: InputError| ("reference", error.in_file(file)))
 }
 
-/// Checks the fields that `show` has for all its figures.
+/// Checks the figure defaults in `show`.
 fn check_defaults(show: &Show) -> Result<(), OptionError> {
     let blank: ShowFigure = super::decode::defaults();
-    let completed = show.completed(&blank, false);
-    if show.figures.is_empty() && completed != blank {
+    let with_defaults = show.completed(&blank, false);
+    if show.figures.is_empty() && with_defaults != blank {
         let error = InputError::new("has no figure for this size or format");
         return Err(("figures", error.hint("list a built-in one as `{\"figure\": \"trade-off\"}`")));
     }
-    check_options(&FigureOptions { y: vec![String::new()], ..FigureOptions::from_spec(&completed, 0) })
+    check_options(&FigureOptions { y: vec![String::new()], ..FigureOptions::from_spec(&with_defaults, 0) })
 }
 
 /// Checks the options of a figure that can be validated without a scenario.
 fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
     let built_in = || WINDOWED_FIGURES.into_iter().chain(UNWINDOWED_FIGURES);
-    let wrong = |field, reason: &str| Err((field, InputError::new(reason)));
+    let invalid = |field, reason: &str| Err((field, InputError::new(reason)));
     let is_table = options.kind()? == Kind::Table;
     match options.figure.as_deref() {
         Some(name) if built_in().all(|known| known != name) => {
             Err(("figure", InputError::unknown("figure", name, built_in())))
         }
         Some(_) if !options.y.is_empty() || options.x.is_some() || options.by.is_some() || options.tail => {
-            wrong("figure", "a built-in figure takes no `y`, `x`, `by` or `tail`")
+            invalid("figure", "a built-in figure takes no `y`, `x`, `by` or `tail`")
         }
         Some(_) if options.kind.is_some() || !options.baseline.is_empty() => {
-            wrong("figure", "a built-in figure takes no `kind` or `baseline`; name a number in `y`")
+            invalid("figure", "a built-in figure takes no `kind` or `baseline`; name a number in `y`")
         }
         Some(name) if options.window.is_some() && !WINDOWED_FIGURES.contains(&name) => {
             Err(("window", no_window_error(name)))
         }
         None if options.y.is_empty() && !is_table => {
-            wrong("y", "a figure needs `y`, or `figure` with the name of a built-in one")
+            invalid("y", "a figure needs `y`, or `figure` with the name of a built-in one")
         }
-        None if options.percentile.is_some() => wrong("percentile", "requires `figure`; `y` names its own percentile"),
+        None if options.percentile.is_some() => {
+            invalid("percentile", "requires `figure`; `y` names its own percentile")
+        }
         other if built_in().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != other) => {
-            wrong("name", "a built-in figure has this name, and would lose its file")
+            invalid("name", "a built-in figure has this name, and would lose its file")
         }
-        _ if options.rename.iter().any(|rule| !rule.contains('=')) => wrong("rename", "needs the form OLD=NEW"),
+        _ if options.rename.iter().any(|rule| !rule.contains('=')) => invalid("rename", "needs the form OLD=NEW"),
         _ => Ok(()),
     }?;
     options.layout()?;
@@ -304,7 +310,7 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
     for (field, text) in [("x_axis", &options.x_axis), ("y_axis", &options.y_axis)] {
         let change = text.as_deref().map(AxisChange::parse).transpose().map_err(|error| (field, error))?;
         if change.is_some_and(|change| change.is_log == Some(true) && change.least == Some(0.0)) {
-            return wrong(field, "a logarithmic axis cannot reach 0");
+            return invalid(field, "a logarithmic axis cannot reach 0");
         }
     }
     Ok(())

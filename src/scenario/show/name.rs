@@ -1,4 +1,4 @@
-//! An entry in a list of numbers: one number, or a topic that stands for several.
+//! Parses and expands the entries of a metric list. An entry is a single metric, a topic of several metrics, or `tail`.
 
 use std::fmt;
 
@@ -9,6 +9,7 @@ use crate::measure::metrics::{Metric, Stat, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 
+/// A parsed entry of a metric list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ShownName {
     Number(Query),
@@ -32,30 +33,31 @@ impl ShownName {
         query(text).map(ShownName::Number)
     }
 
-    /// Its numbers. A topic leaves out those that these runs cannot have, and fails only if none is left.
-    pub fn queries(&self, parts: &Parts) -> Result<Vec<Query>, InputError> {
-        self.queries_split_by(TopicSplit::default(), parts)
+    /// Expands the entry into queries. A topic omits metrics that these runs cannot have, and fails only if none is
+    /// left.
+    pub fn queries(&self, catalog: &Parts) -> Result<Vec<Query>, InputError> {
+        self.queries_split_by(TopicSplit::default(), catalog)
     }
 
-    pub fn queries_split_by(&self, split: TopicSplit, parts: &Parts) -> Result<Vec<Query>, InputError> {
+    pub fn queries_split_by(&self, split: TopicSplit, catalog: &Parts) -> Result<Vec<Query>, InputError> {
         let names = match self {
             ShownName::Tail { .. } => return Err(InputError::new("`tail` is a table, and a number is needed here")),
-            ShownName::Number(number) => {
-                parts.check(number)?;
-                return Ok(vec![number.clone()]);
+            ShownName::Number(query) => {
+                catalog.check(query)?;
+                return Ok(vec![query.clone()]);
             }
-            ShownName::Topic(topic, narrow) => names_in(*topic, narrow, split, parts),
+            ShownName::Topic(topic, narrow) => names_in(*topic, narrow, split, catalog),
         };
         let attempts = names.iter().map(|name| {
-            let number = query(name)?;
-            parts.check(&number)?;
-            Ok(number)
+            let parsed = query(name)?;
+            catalog.check(&parsed)?;
+            Ok(parsed)
         });
         successes(attempts)
     }
 }
 
-/// The dimensions by which a view splits the numbers of a topic.
+/// The dimensions by which a view splits the metrics of a topic.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct TopicSplit {
     pub by_node: bool,
@@ -63,17 +65,17 @@ pub(crate) struct TopicSplit {
     pub by_time: bool,
 }
 
-/// The names of a topic's numbers in a part of a run, whether or not runs measure them there.
-pub(crate) fn names_in(topic: Topic, narrow: &Narrow, split: TopicSplit, parts: &Parts) -> Vec<String> {
-    let is_about_one_node = split.by_node || narrow.nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
-    let is_per_window = split.by_time || narrow.window.is_some() || parts.lacks_totals;
+/// Returns the names of a topic's metrics with the filter `narrow` applied, whether or not runs measure them.
+pub(crate) fn names_in(topic: Topic, narrow: &Narrow, split: TopicSplit, catalog: &Parts) -> Vec<String> {
+    let is_single_node = split.by_node || narrow.nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
+    let is_per_window = split.by_time || narrow.window.is_some() || catalog.lacks_totals;
     let mut names = Vec::new();
     for metric in topic.metrics() {
         let metric = match metric.per_window() {
-            // One node is always in balance with itself.
-            Metric::MaxOverMean(load) if is_about_one_node => Metric::LoadShare(load),
-            Metric::SiblingsWhenFound if parts.lacks_totals => Metric::Siblings(Stat::Mean),
-            Metric::AntiEntropyUnneeded if parts.lacks_totals => Metric::AntiEntropyWasted,
+            // The imbalance of a single node is meaningless, so show its fraction of the load instead.
+            Metric::MaxOverMean(load) if is_single_node => Metric::LoadShare(load),
+            Metric::SiblingsWhenFound if catalog.lacks_totals => Metric::Siblings(Stat::Mean),
+            Metric::AntiEntropyUnneeded if catalog.lacks_totals => Metric::AntiEntropyWasted,
             per_window if is_per_window => per_window,
             _ => metric,
         };
@@ -82,7 +84,7 @@ pub(crate) fn names_in(topic: Topic, narrow: &Narrow, split: TopicSplit, parts: 
     names
 }
 
-/// The attempts that succeeded or, if none did, the first error.
+/// Collects the successful results. If all attempts failed, returns the first error.
 pub(crate) fn successes<T, E>(attempts: impl IntoIterator<Item = Result<T, E>>) -> Result<Vec<T>, E> {
     let mut values = Vec::new();
     let mut first_error = None;
@@ -102,7 +104,7 @@ impl fmt::Display for ShownName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ShownName::Tail { window } => f.write_str(&tail::name_in(window)),
-            ShownName::Number(number) => number.fmt(f),
+            ShownName::Number(query) => query.fmt(f),
             ShownName::Topic(topic, narrow) => write!(f, "{}{narrow}", topic.name()),
         }
     }

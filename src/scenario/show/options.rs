@@ -1,4 +1,4 @@
-//! The options of a figure, as `plot` and `show` spell them.
+//! Parses the figure options shared by `plot` and `show`.
 
 use super::custom::OptionError;
 use super::layout::{Layout, length};
@@ -11,7 +11,7 @@ use crate::scenario::spec::Where;
 use crate::scenario::spec::show::ShowFigure;
 use crate::scenario::sweep::axis_at;
 
-/// The built-in figures that `window` can narrow.
+/// The built-in figures that can be restricted to a `window`.
 pub(crate) const WINDOWED_FIGURES: [&str; 8] =
     ["scorecard", "trade-off", "quorums", "trade-off-get", "trade-off-put", "stale-reads", "failures", "availability"];
 /// The other built-in figures.
@@ -35,11 +35,11 @@ pub(crate) const UNWINDOWED_FIGURES: [&str; 16] = [
 ];
 
 record! {
-    /// A figure that the scenario asks for. The fields are options of `plot`.
+    /// A figure that the scenario requests. The fields are options of `plot`.
     #[derive(Clone, PartialEq, Debug, Default)]
     #[non_exhaustive]
     pub struct FigureOptions {
-        /// The stem of its files.
+        /// The stem of the figure's file names.
         pub(crate) name: String,
         pub(crate) figure: Option<String> [Sparse],
         pub(crate) y: Vec<String> [Sparse],
@@ -58,7 +58,7 @@ record! {
         pub(crate) kind: Option<String> [Sparse],
         /// The axes and values of the baseline.
         pub(crate) baseline: Vec<(String, String)> [Sparse],
-        /// The name and the text of each file, so that results can be drawn anywhere.
+        /// The name and text of each reference file, so that results can be plotted without the files.
         pub(crate) references: Vec<(String, String)> [Sparse],
         pub(crate) width: Option<String> [Sparse],
         pub(crate) height: Option<String> [Sparse],
@@ -70,7 +70,8 @@ record! {
 }
 
 impl FigureOptions {
-    /// The custom figure that a built-in figure of latencies becomes with `by` or `window`; `None` for other figures.
+    /// Converts a built-in latency figure with `by` or `window` to the equivalent custom figure. Returns `None`
+    /// otherwise.
     pub(crate) fn of_latencies(&self, figure: &str) -> Option<FigureOptions> {
         let y: &[&str] = match figure {
             "latency" => &["get.latency_ok", "put.latency_ok"],
@@ -87,10 +88,10 @@ impl FigureOptions {
         Some(FigureOptions { figure: None, y, tail: true, ..self.clone() })
     }
 
-    /// Puts the name of an axis wherever its path is given. `axes` has names and paths.
+    /// Replaces each axis path in the options with the axis name. `axes` holds `(name, path)` pairs.
     pub(crate) fn name_axes(&mut self, axes: &[(String, String)]) {
-        let of_pairs = self.only.iter_mut().chain(&mut self.baseline).map(|(axis, _)| axis);
-        for path in self.x.iter_mut().chain(&mut self.by).chain(of_pairs) {
+        let filter_axes = self.only.iter_mut().chain(&mut self.baseline).map(|(axis, _)| axis);
+        for path in self.x.iter_mut().chain(&mut self.by).chain(filter_axes) {
             if let Some(name) = axis_at(path, axes) {
                 *path = name.into();
             }
@@ -108,12 +109,12 @@ impl FigureOptions {
     }
 
     pub(crate) fn layout(&self) -> Result<Layout, OptionError> {
-        let read =
+        let parse =
             |field, text: &Option<String>| text.as_deref().map(length).transpose().map_err(|error| (field, error));
         let layout = Layout {
-            width: read("width", &self.width)?,
-            height: read("height", &self.height)?,
-            font_size: read("font_size", &self.font_size)?,
+            width: parse("width", &self.width)?,
+            height: parse("height", &self.height)?,
+            font_size: parse("font_size", &self.font_size)?,
             no_title: self.no_title,
             keep_text: self.text,
         };
@@ -123,8 +124,8 @@ impl FigureOptions {
         })
     }
 
-    /// `number` is the figure's index in `show.figures`.
-    pub(super) fn from_spec(figure: &ShowFigure, number: usize) -> FigureOptions {
+    /// Converts the figure at `index` in `show.figures`.
+    pub(super) fn from_spec(figure: &ShowFigure, index: usize) -> FigureOptions {
         let mut options = FigureOptions {
             name: String::new(),
             figure: figure.figure.clone(),
@@ -153,7 +154,7 @@ impl FigureOptions {
             (Some(name), ..) => name.to_string(),
             (None, Some(built_in), Some(window)) => format!("{built_in}-in-{window}"),
             (None, Some(built_in), None) if options.only.is_empty() && options.by.is_none() => built_in.clone(),
-            _ => format!("figure-{}", number + 1),
+            _ => format!("figure-{}", index + 1),
         };
         let custom = match &options.figure {
             Some(figure) if options.y.is_empty() => options.of_latencies(figure),
@@ -163,7 +164,7 @@ impl FigureOptions {
     }
 }
 
-/// How the numbers of a custom figure are shown.
+/// How the values of a custom figure are displayed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
     Marks,
@@ -172,52 +173,53 @@ pub(crate) enum Kind {
     Table,
 }
 
-/// The formats of any figure.
+/// The output formats that all figures support.
 pub(crate) const FORMATS: [&str; 5] = ["svg", "png", "both", "pdf", "csv"];
-/// The further formats of a table.
+/// The additional output formats of tables.
 pub(crate) const TABLE_FORMATS: [&str; 2] = ["markdown", "latex"];
 
-/// What is asked of the lines with a label.
+/// A style override for the series with a given label.
 #[derive(Clone, Debug)]
 pub(crate) struct StyleChange {
     pub label: String,
-    /// The colour, the mark and the dashes, as far as they are given.
+    /// The indices of the colour, marker and dash pattern, each if specified.
     parts: [Option<usize>; 3],
 }
 
 impl StyleChange {
-    /// Reads `LABEL=green,square,dashed`.
+    /// Parses a rule such as `LABEL=green,square,dashed`.
     pub fn parse(text: &str) -> Result<StyleChange, InputError> {
-        let wrong =
+        let syntax_error =
             || InputError::new("needs the form LABEL=STYLE, like hedged=green,square,dashed").got(format!("{text:?}"));
-        let (label, words) = text.rsplit_once('=').filter(|(label, _)| !label.trim().is_empty()).ok_or_else(wrong)?;
+        let (label, words) =
+            text.rsplit_once('=').filter(|(label, _)| !label.trim().is_empty()).ok_or_else(syntax_error)?;
         let mut parts = [None; 3];
         for word in words.to_lowercase().split([',', ' ']).filter(|word| !word.is_empty()) {
             let found =
                 (0..3).find_map(|part| Some((part, STYLE_NAMES[part].iter().position(|known| *known == word)?)));
-            let (part, number) = found.ok_or_else(|| {
+            let (part, index) = found.ok_or_else(|| {
                 let [colours, marks, dashes] = STYLE_NAMES.map(|words| words.join(", "));
                 InputError::new(format!("no colour, mark or dashes are called {word:?}"))
                     .allowed(format!("the colours {colours}; the marks {marks}; the dashes {dashes}"))
             })?;
-            if parts[part].replace(number).is_some() {
+            if parts[part].replace(index).is_some() {
                 return Err(
                     InputError::new("takes one colour, one mark and one kind of dashes").got(format!("{text:?}"))
                 );
             }
         }
-        (parts != [None; 3]).then(|| StyleChange { label: label.trim().into(), parts }).ok_or_else(wrong)
+        (parts != [None; 3]).then(|| StyleChange { label: label.trim().into(), parts }).ok_or_else(syntax_error)
     }
 
-    /// Changes the number of a style.
-    pub fn apply(&self, number: &mut usize) {
-        let mut style = Style::from_index(*number);
+    /// Applies the override to the style with the given index, updating the index in place.
+    pub fn apply(&self, index: &mut usize) {
+        let mut style = Style::from_index(*index);
         style.0 = std::array::from_fn(|part| self.parts[part].unwrap_or(style.0[part]));
-        *number = style.index();
+        *index = style.index();
     }
 }
 
-/// Reads `99.9`, `P99.9` or `p999`, and returns it as the names of metrics have it.
+/// Parses a percentile such as `99.9`, `P99.9` or `p999` into its spelling in metric names.
 pub(crate) fn percentile(text: &str) -> Result<&'static str, InputError> {
     let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
     match number.replace(',', ".").parse::<f64>() {
@@ -230,7 +232,7 @@ pub(crate) fn percentile(text: &str) -> Result<&'static str, InputError> {
     }
 }
 
-/// What is asked of an axis of a figure.
+/// An override of the scale or limits of a figure's axis.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AxisChange {
     pub is_log: Option<bool>,
@@ -241,14 +243,14 @@ pub(crate) struct AxisChange {
 impl AxisChange {
     pub fn parse(text: &str) -> Result<AxisChange, InputError> {
         let lower = text.trim().to_lowercase();
-        let scaled = ["log", "linear"].into_iter().find_map(|word| {
+        let with_scale = ["log", "linear"].into_iter().find_map(|word| {
             Some((Some(word == "log"), lower.strip_prefix(word).or(lower.strip_suffix(word))?.trim_matches([',', ' '])))
         });
-        let (is_log, limits) = scaled.unwrap_or((None, &lower));
+        let (is_log, limits) = with_scale.unwrap_or((None, &lower));
         if is_log.is_some() && limits.is_empty() {
             return Ok(AxisChange { is_log, ..AxisChange::default() });
         }
-        let (least, most) = limits.split_once("..").ok_or_else(|| invalid_axis_change(text))?;
+        let (min, max) = limits.split_once("..").ok_or_else(|| invalid_axis_change(text))?;
         let limit = |limit: &str| {
             if limit.is_empty() {
                 Ok(None)
@@ -256,11 +258,11 @@ impl AxisChange {
                 parse_number(limit).map(Some).map_err(|_| invalid_axis_change(text))
             }
         };
-        match (limit(least.trim())?, limit(most.trim())?) {
-            (least, Some(most)) if least.unwrap_or(0.0) >= most => {
+        match (limit(min.trim())?, limit(max.trim())?) {
+            (min, Some(max)) if min.unwrap_or(0.0) >= max => {
                 Err(InputError::new("the limits must rise").got(format!("{text:?}")))
             }
-            (least, most) => Ok(AxisChange { is_log, least, most }),
+            (min, max) => Ok(AxisChange { is_log, least: min, most: max }),
         }
     }
 }
@@ -270,18 +272,18 @@ fn invalid_axis_change(text: &str) -> InputError {
         .got(format!("{text:?}"))
 }
 
-/// Why a built-in figure cannot be drawn for a window.
+/// Returns the error for a built-in figure that cannot be restricted to a window.
 pub(crate) fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be narrowed to a window"))
         .allowed(WINDOWED_FIGURES.join(", ") + ", and the figures of latency")
 }
 
 fn list(texts: &Option<OneOrMany<String>>) -> Vec<String> {
-    texts.as_ref().map_or(Vec::new(), |all| all.as_slice().to_vec())
+    texts.as_ref().map_or(Vec::new(), |items| items.as_slice().to_vec())
 }
 
-/// Each axis with each of its values.
+/// Flattens a `where` filter into `(axis, value)` pairs.
 fn pairs(conditions: &Option<Where>) -> Vec<(String, String)> {
-    let all = conditions.iter().flat_map(|all| all.iter());
-    all.flat_map(|(axis, values)| values.as_slice().iter().map(move |value| (axis.into(), value.label()))).collect()
+    let entries = conditions.iter().flat_map(|filter| filter.iter());
+    entries.flat_map(|(axis, values)| values.as_slice().iter().map(move |value| (axis.into(), value.label()))).collect()
 }

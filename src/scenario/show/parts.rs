@@ -1,4 +1,4 @@
-//! The windows, clients, regions, nodes and steps that the name of a number may refer to.
+//! A catalog of the windows, clients, regions, nodes and steps that metric queries may refer to.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::scenario::spec::Spec;
 /// line of the journal.
 pub(crate) const REGIONS_MAX: usize = 32;
 
-/// The windows that faults and membership changes bring.
+/// The built-in windows that exist if there are faults or membership changes.
 pub(crate) const PHASES: [&str; 4] = ["before", "during", "after", "recovery"];
 
 /// The windows, clients, regions, nodes and steps that occur in at least one setting.
@@ -28,15 +28,15 @@ pub(crate) struct Parts {
     pub nodes: Vec<String>,
     racks: Vec<String>,
     faults: Vec<String>,
-    /// The faults that are windows. They lie within `during`.
+    /// The faults that define windows. These lie within `during`.
     pub lasting_faults: Vec<String>,
     other_windows: Vec<String>,
-    /// Those among the others that the field `windows` adds.
+    /// The subset of `other_windows` that is declared in the `windows` field.
     pub own_windows: Vec<String>,
     pub is_disturbed: bool,
     pub has_settle: bool,
     pub has_closed_clients: bool,
-    /// The columns of a stored `summary.csv` or `windows.csv` that name no metric.
+    /// The columns of a stored `summary.csv` or `windows.csv` that are not known metrics.
     pub other_columns: Vec<String>,
     /// The name and the path of each axis that sets one field, in stored results.
     pub axis_paths: Vec<(String, String)>,
@@ -50,11 +50,14 @@ pub(crate) struct Parts {
     lacks_judge: bool,
 }
 
+/// Appends the `names` that are not yet in `known`.
 fn join<'a>(known: &mut Vec<String>, names: impl IntoIterator<Item = &'a str>) {
     let was_empty = known.is_empty();
-    // Settings mostly have the same names in the same order, and there may be many.
-    for (at, name) in names.into_iter().enumerate() {
-        if was_empty || known.get(at).is_none_or(|listed| listed != name) && known.iter().all(|listed| listed != name) {
+    // Fast path: settings usually have the same names in the same order, and there may be many.
+    for (index, name) in names.into_iter().enumerate() {
+        if was_empty
+            || known.get(index).is_none_or(|existing| existing != name) && known.iter().all(|existing| existing != name)
+        {
             known.push(name.into());
         }
     }
@@ -88,14 +91,14 @@ impl Parts {
         self.lacks_judge |= !spec.measure.judge;
     }
 
-    /// Adds the windows that results have, for a scenario that this build cannot read.
+    /// Adds the windows found in stored results, for a scenario that this build cannot load.
     pub fn add_windows<'a>(&mut self, names: impl Iterator<Item = &'a str>) {
         for name in names {
             join(&mut self.other_windows, [name]);
         }
     }
 
-    /// The windows that a figure sets side by side.
+    /// Returns the windows that a figure compares side by side.
     pub fn compared_windows(&self) -> Vec<String> {
         let during = if self.lasting_faults.is_empty() { vec!["during".into()] } else { self.lasting_faults.clone() };
         let phases = [vec!["before".into()], during, vec!["after".into()]].concat();
@@ -112,7 +115,7 @@ impl Parts {
         known("window", name, &["all", "settle"].into_iter().chain(phases).chain(named).collect::<Vec<_>>())
     }
 
-    /// Fails if no setting has a part that the query names.
+    /// Checks that every name in the query exists in at least one setting, and that runs can measure its metric.
     pub fn check(&self, Query { metric, narrow }: &Query) -> Result<(), InputError> {
         narrow.window.iter().try_for_each(|name| self.check_window(name))?;
         if let Some(name) = narrow.group() {
@@ -127,11 +130,11 @@ impl Parts {
             })?;
         }
         narrow.region().iter().try_for_each(|name| known("region", name, &self.regions))?;
-        narrow.nodes.iter().flatten().try_for_each(|word| match word.split_once(':') {
+        narrow.nodes.iter().flatten().try_for_each(|selector| match selector.split_once(':') {
             Some(("rack", name)) => known("rack", name, &self.racks),
             Some(("region", name)) => known("region", name, &self.regions),
-            _ if word == "all" => Ok(()),
-            _ => known("node", word, &self.nodes),
+            _ if selector == "all" => Ok(()),
+            _ => known("node", selector, &self.nodes),
         })?;
         narrow.step.iter().try_for_each(|name| known("fault", name, &self.faults))?;
         match metric {
@@ -143,15 +146,16 @@ impl Parts {
         }
     }
 
-    /// The query under which results store the number. If there is only one client group and no scripted client, the
-    /// group's numbers are stored as those of all clients.
+    /// Returns the query under which results store the value. If there is only one client group and no scripted client,
+    /// the
+    /// group's values are stored as those of all clients.
     pub fn stored_name(&self, query: &Query) -> Query {
         let mut query = query.clone();
         query.narrow.client.take_if(|name| self.scripted.is_empty() && self.groups == [name.as_str()]);
         query
     }
 
-    /// Whether each run of a sweep stores the samples of the number without being asked.
+    /// Returns whether each run of a sweep stores the samples for `query` by default.
     pub fn stores_samples(&self, query: &Query) -> bool {
         let Query { metric, narrow } = self.stored_name(query);
         narrow.client.is_none()
@@ -164,7 +168,7 @@ impl Parts {
             }
     }
 
-    /// Whether this build stores the number without being asked.
+    /// Returns whether this build stores the value of `query` by default.
     pub fn stores(&self, query: &Query) -> bool {
         let Query { metric, narrow } = &self.stored_name(query);
         let is_stored_here = match (narrow.group(), narrow.region(), narrow.window.as_deref()) {
@@ -174,7 +178,7 @@ impl Parts {
             }
             (_, Some(_), _) => !self.lacks_stored_regions && !metric.needs_judge() && metric.is_sliced(),
             (.., Some(_)) => metric.is_sliced() || metric.is_headline(),
-            // These checks take long, so a run makes them only on demand.
+            // These checks are slow, so a run performs them only on request.
             _ => !matches!(
                 metric,
                 Metric::LinearizableViolations | Metric::LinearizableUndecided | Metric::AtomicityWidening(_)
@@ -184,7 +188,7 @@ impl Parts {
     }
 }
 
-fn known(kind: &'static str, name: &str, all: &[impl AsRef<str>]) -> Result<(), InputError> {
-    let names = || all.iter().map(AsRef::as_ref);
-    if names().any(|known| known == name) { Ok(()) } else { Err(InputError::unknown(kind, name, names())) }
+fn known(kind: &'static str, name: &str, known_names: &[impl AsRef<str>]) -> Result<(), InputError> {
+    let names = || known_names.iter().map(AsRef::as_ref);
+    if names().any(|candidate| candidate == name) { Ok(()) } else { Err(InputError::unknown(kind, name, names())) }
 }

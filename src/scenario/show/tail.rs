@@ -20,12 +20,12 @@ pub(crate) fn parse_window(text: &str) -> Result<Option<String>, InputError> {
     Ok(Some(window))
 }
 
-/// The inverse of [`parse_window`].
+/// Formats the name of the breakdown for `window`. This is the inverse of [`parse_window`].
 pub(crate) fn name_in(window: &str) -> String {
     if window == "all" { TAIL.into() } else { format!("{TAIL} in {window}") }
 }
 
-/// Returns the window of a figure of the breakdown, or `None` for any other figure.
+/// Returns the window of a figure that plots the breakdown, or `None` for any other figure.
 pub(crate) fn figure_window(options: &FigureOptions) -> Result<Option<String>, OptionError> {
     let mut windows = Vec::new();
     for name in &options.y {

@@ -19,8 +19,7 @@ impl Facts<'_> {
     }
 
     /// Returns how long operations can continue after the load ends, in nanoseconds, or `None` if client timeouts do
-    /// not
-    /// bound that time.
+    /// not bound that time.
     fn drain_time_ns(&self, duration: Span) -> Option<u64> {
         let script_drain = self.script.operations_end.saturating_sub(duration.0);
         self.spec

@@ -16,8 +16,7 @@ const ROUNDS: u64 = 20;
 
 impl Spec {
     /// Returns the shortest standard cool-down, no shorter than `settle`, in which anti-entropy reaches every range.
-    /// Falls
-    /// back to the shortest candidate if none is long enough.
+    /// Falls back to the shortest candidate if none is long enough.
     pub(crate) fn settle_for_repairs(&self) -> Span {
         let mut spec = self.clone();
         for factor in [1, 3, 6, 12, 24, 48] {
@@ -81,8 +80,7 @@ impl Facts<'_> {
     }
 
     /// Returns how many rounds remain after the last suspicion is cleared. A round interrupted by a fault blocks
-    /// further
-    /// rounds for `timeout`.
+    /// further rounds for `timeout`.
     fn rounds_after(&self, timeout: Span, every: Span) -> u64 {
         let blocked = if self.has_faults() {
             timeout.0.saturating_add(self.timing.distrust().0)

@@ -1,5 +1,5 @@
-//! Replaces scripted requests that the base's clients can no longer send. Otherwise a regression test would keep failing
-//! after a fix in a group's `mix`, `location` or `routing`.
+//! Replaces scripted requests that the base's clients can no longer send. Otherwise a regression test would keep
+//! failing after a fix in a group's `mix`, `location` or `routing`.
 
 use std::collections::BTreeSet;
 

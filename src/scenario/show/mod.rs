@@ -245,8 +245,7 @@ impl Loaded {
 }
 
 /// Loads a reference curve file, and returns its name and text. It is not a data file of the runs, so editing it does
-/// not
-/// invalidate them.
+/// not invalidate them.
 fn reference(file: &str, source: &dyn Source) -> Result<(String, String), OptionError> {
     let read = || {
         let text = text::decode(source.file(file).map_err(InputError::new)?, REFERENCE_MAX)?.text;

@@ -147,8 +147,7 @@ impl Parts {
     }
 
     /// Returns the query under which results store the value. If there is only one client group and no scripted client,
-    /// the
-    /// group's values are stored as those of all clients.
+    /// the group's values are stored as those of all clients.
     pub fn stored_name(&self, query: &Query) -> Query {
         let mut query = query.clone();
         query.narrow.client.take_if(|name| self.scripted.is_empty() && self.groups == [name.as_str()]);

@@ -55,8 +55,7 @@ impl Chaos {
     }
 
     /// Returns a notice listing the default classes that a file does not mention, if it explicitly enables another
-    /// default
-    /// class. Its author probably expects the unmentioned classes to be off.
+    /// default class. Its author probably expects the unmentioned classes to be off.
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
         Chaos::USUAL.iter().find(|class| is_switched_on_in_file(chaos, class))?;

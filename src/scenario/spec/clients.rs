@@ -91,8 +91,7 @@ object! {
         /// are retried, where and when.
         retries: u32 as WrittenRetries and retry_rule: RetryRule = 0,
         /// When an unanswered get is also sent to a second node: never, always, after a fixed time, or after a
-        /// percentile of
-        /// the group's get latency, such as `"95p"`.
+        /// percentile of the group's get latency, such as `"95p"`.
         hedge: Hedge = "never",
         /// How the clients learn that a node is down.
         failures_known: FailuresKnown = "at_once",
@@ -465,9 +464,8 @@ object! {
         /// region.
         among: Reach = "all",
         /// Which replica the client contacts: a random one; the first in the preference list; the nearest (same rack,
-        /// then same
-        /// region, then nearest region); or, given three or more, whichever of two random ones has fewer of this
-        /// group's requests in flight.
+        /// then same region, then nearest region); or, given three or more, whichever of two random ones has fewer of
+        /// this group's requests in flight.
         order: ReplicaOrder = "random",
     }
 }

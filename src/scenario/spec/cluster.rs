@@ -26,8 +26,7 @@ object! {
         /// The names of the regions (data centers).
         regions: Vec<Name> = ["local"],
         /// Creates racks `r1`, `r2` and so on. Rack j is in region j mod regions, and node i is in rack i mod racks.
-        /// Default: one
-        /// rack per region.
+        /// Default: one rack per region.
         racks: Option<u32>,
         /// The size of one copy of all data, for `nines`, `drill` and runs with a `sample`.
         data: Option<Size>,
@@ -60,8 +59,8 @@ object! {
         /// Service times and durability.
         storage: Storage = {},
         /// The CPU time of a request when using all processors of a node, divided by the node's `capacity`. A node
-        /// processes
-        /// requests serially: each operation that it coordinates, and each read or write that it serves as a replica.
+        /// processes requests serially: each operation that it coordinates, and each read or write that it serves as a
+        /// replica.
         cpu: Span = "0s",
     }
     finish finish_cluster;
@@ -159,8 +158,8 @@ choice! {
         random_tokens => RandomTokens(RandomTokens),
         /// Strategy 2: random tokens over equal partitions.
         random_tokens_over_partitions => RandomTokensOverPartitions(RandomTokensOverPartitions),
-        /// Strategy 3: Q/S partitions per node; a joining node takes partitions from the others, and a leaving node returns
-        /// them.
+        /// Strategy 3: Q/S partitions per node; a joining node takes partitions from the others, and a leaving node
+        /// returns them.
         equal_partitions => EqualPartitions(EqualPartitions),
         /// Strategy 1 with explicit tokens; integers are tokens of Cassandra's Murmur3 partitioner.
         tokens => Tokens(Map<Vec<Token>>),
@@ -222,8 +221,7 @@ object! {
         /// Whether a key belongs to the first token at or after it, or strictly after it.
         boundary: Boundary = "at_or_after",
         /// What the entries of a preference list must differ in, as far as possible; `"regions"` spreads over regions,
-        /// then racks.
-        /// With `"partitions"`, one node may act as several replicas or stand-ins, as with Riak's vnodes.
+        /// then racks. With `"partitions"`, one node may act as several replicas or stand-ins, as with Riak's vnodes.
         spread: Spread = "regions",
         /// Whether nodes get tokens in proportion to their capacity.
         by_capacity: bool = true,
@@ -254,8 +252,7 @@ object! {
         /// Whether stand-ins (fallback nodes) take the place of unreachable replicas.
         quorum: Quorum = "sloppy",
         /// Whether the acknowledgement of a stand-in (fallback node) counts towards W. With `"ignore"`, stand-ins store
-        /// hints
-        /// that do not count, even under a strict quorum.
+        /// hints that do not count, even under a strict quorum.
         stand_in_acks: Counting = "count",
         /// Whether the coordinator's own replica counts.
         own_ack: Counting = "count",
@@ -290,8 +287,7 @@ object! {
     /// Dynamo's vector clocks.
     pub struct VectorClock {
         /// A coordinator's next counter is one more than its largest counter in the stored versions and the context, in
-        /// the
-        /// context alone, or in their merged clock.
+        /// the context alone, or in their merged clock.
         next: NextCounter = "local_max",
         /// The oldest entry is dropped from a clock with more entries than this.
         max_entries: OrUnlimited<u32> = 10,
@@ -312,8 +308,7 @@ object! {
     /// Last write wins.
     pub struct LastWriteWins {
         /// The source of timestamps: the coordinator's clock (`"node"` is monotonic, `"wall"` can go backwards), the
-        /// client's
-        /// clock, or a Lamport counter.
+        /// client's clock, or a Lamport counter.
         clock: StampClock = "node",
         /// The resolution of the clock.
         tick: Span = "1ns",

@@ -197,8 +197,7 @@ object! {
 
 impl<T: Quantity> Gamma<T> {
     /// Returns whether to sample from a normal distribution with the same mean and variance instead. The cost of a
-    /// gamma
-    /// quantile grows with the square root of the shape, and at this threshold the skewness is only 0.02.
+    /// gamma quantile grows with the square root of the shape, and at this threshold the skewness is only 0.02.
     pub(in crate::scenario) fn is_nearly_normal(&self) -> bool {
         self.shape > 10_000.0
     }

@@ -36,8 +36,7 @@ object! {
         /// The maximum delay.
         cap: Span = "2s",
         /// The actual delay: the backoff itself; uniform between half the backoff and the backoff; uniform between zero
-        /// and the
-        /// backoff; or uniform between `base` and three times the previous delay.
+        /// and the backoff; or uniform between `base` and three times the previous delay.
         jitter: Jitter = "full",
     }
 }
@@ -108,8 +107,7 @@ choice! {
         /// Clients always know which nodes they can reach.
         at_once => AtOnce,
         /// Like real drivers: a killed node refuses a request, which is then sent to another node. A node that is
-        /// paused,
-        /// partitioned or powered off does not respond, so requests to it time out.
+        /// paused, partitioned or powered off does not respond, so requests to it time out.
         by_effects => ByEffects(ByEffects),
     }
 }
@@ -129,8 +127,8 @@ words! {
     pub enum DriverKind {
         /// At the first timeout, which no real driver does.
         Ideal = "ideal",
-        /// The Java driver 4: after 35 s, or when more than 256 requests have timed out. With `two_choices` it also avoids
-        /// slow replicas.
+        /// The Java driver 4: after 35 s, or when more than 256 requests have timed out. With `two_choices` it also
+        /// avoids slow replicas.
         Java4 = "java-4",
         /// The Java driver 3: after 30 s and one more timeout. Meanwhile at most 1,024 requests wait for the node.
         Java3 = "java-3",
@@ -151,8 +149,7 @@ impl DriverKind {
     }
 
     /// Returns the limits at which the driver marks a node as down, using its default settings: it sends a heartbeat
-    /// after
-    /// 30 s of silence, and the heartbeat has its own timeout.
+    /// after 30 s of silence, and the heartbeat has its own timeout.
     pub(crate) fn patience(self, timeout: Option<Span>) -> UnresponsiveLimits {
         let after = |seconds, extra| UnresponsiveLimits {
             max_silence: Span::from_secs(seconds) + extra,

@@ -110,8 +110,7 @@ object! {
         /// The required responses: a number, or a `"quorum"` or `"all"` of the replicas that `of` covers.
         count: Count,
         /// Which responses count: those from any node; from the coordinator's region; from each region separately; from
-        /// owners but
-        /// not stand-ins; or, for writes, hints as well.
+        /// owners but not stand-ins; or, for writes, hints as well.
         of: Scope = "any",
     }
 }

@@ -26,8 +26,8 @@ object! {
     /// Which node coordinates a request, and its timeouts.
     pub struct Coordination {
         /// Which node coordinates a write: any owner; the first healthy node of the preference list; the fastest
-        /// responder to the
-        /// preceding read; the contacted node, even if it is not in the list; or the first owner to respond to a poll.
+        /// responder to the preceding read; the contacted node, even if it is not in the list; or the first owner to
+        /// respond to a poll.
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` sets separate timeouts for reads and writes.
         timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
@@ -36,16 +36,15 @@ object! {
         /// Whether a write that conflicts with the stored versions is kept or refused.
         conflicts: Conflicts = "kept",
         /// What happens if too few nodes appear to be up for R or W: `"at_once"` refuses the operation immediately, and
-        /// `"tried"`
-        /// contacts the suspected nodes anyway.
+        /// `"tried"` contacts the suspected nodes anyway.
         unavailable: Unavailable = "tried",
         /// Whether requests go to suspected replicas that have no stand-in, or skip them while the others suffice.
         suspects: SuspectPolicy = "asked",
         /// Whether a write goes to each replica in another region, or to one of them, which forwards it.
         remote_writes: RemoteWriteMode = "direct",
         /// Whether a crashed peer is silent, or refuses a request after one round trip and is then suspected. With
-        /// `"known"`,
-        /// members also suspect it one message delay after the crash. A paused or partitioned peer is always silent.
+        /// `"known"`, members also suspect it one message delay after the crash. A paused or partitioned peer is always
+        /// silent.
         crashed_peers: CrashVisibility = "silent",
         /// Whether a coordinator that is a replica stores a write in parallel with sending it to the others, or stores
         /// it first.
@@ -206,16 +205,16 @@ object! {
     /// Hinted handoff.
     spells Hints {
         /// Which node stores a hint: a stand-in (fallback node), or the coordinator. The latter requires a strict
-        /// quorum, and does
-        /// not serve reads from its hints.
+        /// quorum, and does not serve reads from its hints.
         holder: HintHolder = "stand_in",
         /// No hint is created for an owner that has been suspected for longer than this, or whose oldest hint is older
         /// than this.
         window: Option<Span> as OrUnlimited<Span> = "unlimited",
         /// How often a node looks for hints to deliver.
         scan_every: Option<Span> as OrNever = "10s",
-        /// When hints are delivered: at each scan; also as soon as the owner is seen again; at the second scan that finds
-        /// the owner up, as in Cassandra; or with `{"idle": "60s"}` at a scan after their range has been idle, as in Riak.
+        /// When hints are delivered: at each scan; also as soon as the owner is seen again; at the second scan that
+        /// finds the owner up, as in Cassandra; or with `{"idle": "60s"}` at a scan after their range has been idle, as
+        /// in Riak.
         deliver: Deliver = "scan",
         /// Hints are buffered and flushed this often, and cannot be delivered before the flush. 0 disables the buffer.
         flush_every: Span = "0s",
@@ -254,8 +253,8 @@ object! {
         /// How often each node starts an exchange.
         every: Option<Span> as OrNever = "1min",
         /// Whether the peer is chosen at random or round robin. With `"all"`, a round is a repair that synchronizes all
-        /// owners of
-        /// the node's primary ranges. With `"one_range"`, a round compares one range with one peer, as in Riak.
+        /// owners of the node's primary ranges. With `"one_range"`, a round compares one range with one peer, as in
+        /// Riak.
         pairs: Pairs = "random",
         /// The number of levels below the root of a range's Merkle tree.
         depth: u8 = 10,
@@ -284,8 +283,7 @@ object! {
         /// How long a restarted node serves only its peers before client groups can connect to it.
         admits_clients_after: Span = "0s",
         /// Whether a join, leave, replace or repair is always executed, or is refused whenever Cassandra (`"checked"`)
-        /// or
-        /// ScyllaDB (`"queued"`) would refuse it.
+        /// or ScyllaDB (`"queued"`) would refuse it.
         commands: AdminCommandPolicy = "forced",
         /// The maximum time that a node waits for in-flight requests during a clean shutdown. Meanwhile it refuses new
         /// ones.
@@ -332,8 +330,7 @@ choice! {
             /// Consecutive unanswered pings that cause suspicion.
             failures: u32 = 10,
             /// Nodes announce themselves on restart and at this interval, and only an announcement clears a suspicion,
-            /// as in Riak.
-            /// With `"never"`, any message clears it.
+            /// as in Riak. With `"never"`, any message clears it.
             announce_every: Option<Span> as OrNever = "never",
         },
         /// Like `local`, and suspicion is gossiped.
@@ -365,11 +362,11 @@ object! {
         throttle: Option<f64> as Throttle = "unlimited",
         /// Whether a joining node becomes an owner after it has received its ranges, or immediately and without data.
         joins: JoinMode = "with_data",
-        /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a `cleanup`.
+        /// Whether a node deletes keys that it no longer owns once their owners have them, or keeps them until a
+        /// `cleanup`.
         leftovers: LeftoverPolicy = "handed_over",
         /// Whether each range of a replaced or dead node is streamed from the first owner that offers it, from the
-        /// nearest live
-        /// owner, or from all live owners (in the same region, if there are any).
+        /// nearest live owner, or from all live owners (in the same region, if there are any).
         sources: StreamSources = "one",
         /// How long nodes wait after learning of a change before they start streaming.
         wait: Span = "0s",
@@ -393,8 +390,7 @@ object! {
         /// Requests that a node serves concurrently.
         workers: OrUnlimited<u32> = 1,
         /// Whether `workers` and `queue` apply per node, per partition (like Riak's vnodes), or separately to reads and
-        /// writes
-        /// (like Cassandra's stages).
+        /// writes (like Cassandra's stages).
         workers_per: WorkersPer = "node",
         /// The number of write workers when `workers_per` is `"stage"`, if it differs from `workers`.
         write_workers: Option<OrUnlimited<u32>>,
@@ -428,8 +424,7 @@ object! {
         /// A request is refused if this many are already queued.
         limit: Option<u32> as OrUnlimited<u32> = "unlimited",
         /// A request that has waited longer than this is dropped without a response; `"timeout"` uses its read or write
-        /// timeout.
-        /// This also applies while it waits for the CPU.
+        /// timeout. This also applies while it waits for the CPU.
         expire_after: Option<Span> as Expiry and expires_at_timeout: bool = "never",
     }
 }

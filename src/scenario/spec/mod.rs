@@ -82,14 +82,12 @@ object! {
         /// The warm-up period, which measurements exclude by default.
         warmup: Span = "0s",
         /// Clients run from 0 until this time, when chaos also heals all its faults. Required with `clients` or
-        /// `chaos`.
-        /// Use an object to keep clients running until the cluster has recovered.
+        /// `chaos`. Use an object to keep clients running until the cluster has recovered.
         duration: Option<Span> as WrittenDuration and after_recovery: Option<Span>,
         /// A cool-down without new operations; convergence is checked at its end.
         settle: Span = "0s",
         /// Simulates the real size of `cluster.data` by sampling: each simulated key and operation represents this many
-        /// real
-        /// ones. Default: only the keys and operations that the file specifies exist.
+        /// real ones. Default: only the keys and operations that the file specifies exist.
         sample: Option<u32>,
         /// Applies the defaults of a real store to `cluster` and `clients`. Explicit fields override them.
         store: Option<Store> as WrittenStore and expanded_store: Option<Store>,

@@ -43,8 +43,7 @@ impl Spec {
     }
 
     /// Marks the delays that `tree` leaves at their defaults as assumed, if it describes a real cluster, that is, if it
-    /// has
-    /// a store or origins. In any other scenario, the defaults are part of a hypothetical experiment.
+    /// has a store or origins. In any other scenario, the defaults are part of a hypothetical experiment.
     pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
         let is_set = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
         if self.expanded_store.is_none() && !is_set("origins") {

@@ -20,24 +20,21 @@ mod written {
         /// Which replicas a read contacts, and what it requests from them.
         pub struct Reads {
             /// How many replicas are contacted initially: all, as many as R requires, or at least this many. If one
-            /// fails or exceeds
-            /// `peer_timeout`, another is contacted instead.
+            /// fails or exceeds `peer_timeout`, another is contacted instead.
             ask: Fanout = "all",
             /// Which replicas are preferred.
             order: ReadOrder as OrPolicy<ReadOrder> and policy: Option<NamedPolicy> = "list",
             /// When one more replica is contacted (speculative retry): never, always, after a fixed time, or after a
-            /// percentile of
-            /// the coordinator's read latency, such as `"99p"`.
+            /// percentile of the coordinator's read latency, such as `"99p"`.
             hedge: Hedge = "never",
-            /// Whether one replica sends the value and the others its hash. If they differ, all send the value in a second round.
+            /// Whether one replica sends the value and the others its hash. If they differ, all send the value in a
+            /// second round.
             digests: bool = false,
             /// Whether a "not found" response counts towards R, the read waits for values, or it waits until a majority
-            /// has not found
-            /// the key (Riak's `notfound_ok` and `basic_quorum`).
+            /// has not found the key (Riak's `notfound_ok` and `basic_quorum`).
             not_found: NotFoundPolicy = "counts",
             /// Whether another replica is contacted when one responds with an error, or the read ends as `refused` once
-            /// too few of the
-            /// contacted replicas remain.
+            /// too few of the contacted replicas remain.
             on_error: ReadErrorPolicy = "another",
         }
     }
@@ -107,7 +104,8 @@ choice! {
             reset: Span = "10min",
             /// Samples are rounded down to a multiple of this.
             tick: Span = "1ms",
-            /// Whether a replica is timed from the start of the read, so that the wait before a speculative retry counts against it.
+            /// Whether a replica is timed from the start of the read, so that the wait before a speculative retry
+            /// counts against it.
             from_start: bool = false,
         },
         /// Replicas with the fewest outstanding reads from this coordinator come first; ties are broken at random.

@@ -27,8 +27,7 @@ object! {
         /// When the step runs.
         at: Option<Span>,
         /// Runs this step when the named step's operation completes or times out, or when its fault ends. Use an object
-        /// to wait
-        /// until the cluster has recovered from it.
+        /// to wait until the cluster has recovered from it.
         after: Option<Name> as WrittenAfter and awaits_recovery: bool,
         /// A delay added to `after`.
         plus: Option<DistSpec<Span>>,

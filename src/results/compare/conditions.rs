@@ -22,16 +22,16 @@ pub(super) struct Conditions {
     pub duration: bool,
     pub faults: bool,
     pub load: bool,
-    /// Whether the load differs only in that some groups send more.
+    /// Whether the load differs only in that some client groups send more.
     pub has_more_load: bool,
-    /// Whether the new runs have more time for random faults, and so more and longer ones.
+    /// Whether the new runs leave more time for random faults, and so have more and longer ones.
     pub has_more_random_faults: bool,
     pub has_fewer_repairs: bool,
-    /// Whether the scenarios differ in nothing but `settle`.
+    /// Whether the scenarios differ only in `settle`.
     pub is_only_settle: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
-    /// Two regions that trade places between the old and the new drill, as `region:NAME`.
+    /// Two regions that are swapped between the old and new drills, as `region:NAME`.
     pub swapped_regions: Option<[String; 2]>,
     /// The old and the new `settle`, if both scenarios can be read.
     pub settle: Option<[Span; 2]>,
@@ -64,10 +64,10 @@ impl Conditions {
         }
     }
 
-    /// Names what differs, such as `duration and faults`.
+    /// Lists the conditions that differ, such as `duration and faults`.
     pub fn differences(&self) -> Option<String> {
-        let all = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
-        let names: Vec<_> = all.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
+        let conditions = [(self.duration, "duration"), (self.faults, "faults"), (self.load, "load")];
+        let names: Vec<_> = conditions.into_iter().filter(|(differs, _)| *differs).map(|(_, name)| name).collect();
         (!names.is_empty()).then(|| names.join(" and "))
     }
 
@@ -79,7 +79,7 @@ impl Conditions {
         }
     }
 
-    /// Whether both sides settled long enough for their last writes to reach all replicas.
+    /// Returns whether both sides settled long enough for their last writes to reach all replicas.
     pub fn have_settled(&self) -> bool {
         self.settle.iter().flatten().all(|settle| CheckHarmKind::Divergence.is_judged_after(*settle))
     }
@@ -97,49 +97,52 @@ impl Conditions {
     /// Changes verdicts to undecided where the test conditions, rather than the cluster, may explain them.
     pub fn mark_confounded(&self, rows: &mut [Measurement]) {
         let [old_settle, new_settle] = self.settle.unwrap_or_default();
-        let is_of_repair =
-            |measured: &&Measurement| measured.subject.needs_settle() || measured.subject == Subject::CopiesBack;
+        let is_repair_row = |measurement: &&Measurement| {
+            measurement.subject.needs_settle() || measurement.subject == Subject::CopiesBack
+        };
         let repairs_less = self.has_fewer_repairs
-            || rows.iter().filter(is_of_repair).any(|measured| measured.row.verdict <= Undecided);
-        for measured in rows.iter_mut().filter(|measured| measured.row.lost_guarantee.is_none()) {
-            let doubt = match (measured.row.verdict, self.differences()) {
+            || rows.iter().filter(is_repair_row).any(|measurement| measurement.row.verdict <= Undecided);
+        for measurement in rows.iter_mut().filter(|measurement| measurement.row.lost_guarantee.is_none()) {
+            let confounder = match (measurement.row.verdict, self.differences()) {
                 // A fault often harms a fixed number of operations, which more load dilutes.
-                (Better, _) if self.has_more_load && !self.duration && !self.faults && measured.has_no_more_events => {
-                    measured.row.verdict = NoChangeSeen;
-                    measured.row.reason = "lower under more load".into();
-                    measured.row.reason_is_size = false;
+                (Better, _)
+                    if self.has_more_load && !self.duration && !self.faults && measurement.has_no_more_events =>
+                {
+                    measurement.row.verdict = NoChangeSeen;
+                    measurement.row.reason = "lower under more load".into();
+                    measurement.row.reason_is_size = false;
                     continue;
                 }
                 (Better, Some(differences)) => format!("other {differences}"),
-                (Worse, _) if measured.subject == Subject::Throughput && self.load => "other load".into(),
+                (Worse, _) if measurement.subject == Subject::Throughput && self.load => "other load".into(),
                 // In a shorter run, the same number of harmed operations is a larger share.
-                (Worse, _) if self.duration && (measured.has_same_events || measured.has_only_higher_share) => {
+                (Worse, _) if self.duration && (measurement.has_same_events || measurement.has_only_higher_share) => {
                     "other duration".into()
                 }
                 (Worse, _) if self.duration && self.has_more_random_faults => "other duration".into(),
-                (Worse, _) if self.load && measured.has_only_higher_share => "other load".into(),
-                (Worse, _) if measured.subject.needs_settle() && new_settle < old_settle => {
+                (Worse, _) if self.load && measurement.has_only_higher_share => "other load".into(),
+                (Worse, _) if measurement.subject.needs_settle() && new_settle < old_settle => {
                     "new had a shorter `settle`".into()
                 }
-                (Better, _) if measured.subject.needs_settle() && new_settle > old_settle => {
+                (Better, _) if measurement.subject.needs_settle() && new_settle > old_settle => {
                     if self.is_only_settle {
-                        measured.row.verdict = NoChangeSeen;
-                        measured.row.reason = "new only had a longer `settle`".into();
-                        measured.row.reason_is_size = false;
+                        measurement.row.verdict = NoChangeSeen;
+                        measurement.row.reason = "new only had a longer `settle`".into();
+                        measurement.row.reason_is_size = false;
                         continue;
                     }
                     "new had a longer `settle`".into()
                 }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
-                (Better, _) if measured.subject == Subject::Recovered && repairs_less => {
+                (Better, _) if measurement.subject == Subject::Recovered && repairs_less => {
                     "less is repaired by then".into()
                 }
                 _ => continue,
             };
-            measured.row.verdict = Undecided;
-            measured.row.reason = doubt;
-            measured.row.reason_is_size = false;
-            measured.row.worst_seed = None;
+            measurement.row.verdict = Undecided;
+            measurement.row.reason = confounder;
+            measurement.row.reason_is_size = false;
+            measurement.row.worst_seed = None;
         }
     }
 }
@@ -149,8 +152,8 @@ pub(super) fn has_random_faults(spec: &Spec) -> bool {
     has_chaos || spec.failures.is_some()
 }
 
-/// An undecided row if the user made either side a scaled-down sample and the simulated scenario changed. No change is
-/// known to be harmless: even a throttle or a timeout can fill a queue that a sample does not have.
+/// Returns an undecided row if the user made either side a scaled-down sample and the simulated scenario changed. No
+/// change is known to be harmless: even a throttle or timeout can fill a queue that a sample does not have.
 pub(super) fn undecided_if_sampled(sides: [&Side<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
     let specs @ [old, new] = [settings[0].spec.as_ref()?, settings[1].spec.as_ref()?];
     if !sides.into_iter().zip(specs).any(|(side, spec)| is_sample(spec) && is_sample_chosen_by_user(side)) {

@@ -1,9 +1,9 @@
-//! How far the numbers of a replay are from the stored ones, where its runs are not the same.
+//! Reports how far the metrics of a replay deviate from the stored ones when the runs are not identical.
 
 use crate::measure::Metric;
 use crate::measure::humanize::{percent, with_unit};
 
-/// What clients see. Among all metrics, some rare counter would always change the most.
+/// The main client-visible metrics. Among all metrics, some rare counter would always change the most.
 const MAIN_METRICS: [&str; 9] = [
     "get.latency.p50",
     "get.latency.p99",
@@ -22,7 +22,7 @@ pub(crate) fn main_metrics() -> Vec<Metric> {
     MAIN_METRICS.iter().map(|path| Metric::from_path(path).expect("it is in the table of metrics")).collect()
 }
 
-/// A metric with two different values.
+/// A metric whose stored and replayed values differ.
 struct Shift {
     metric: Metric,
     /// Empty if there is only one setting.
@@ -32,7 +32,7 @@ struct Shift {
 }
 
 impl Shift {
-    /// The difference as a share of the larger value, so that a fall counts like the opposite rise.
+    /// Returns the difference relative to the larger value, so that rises and falls are symmetric.
     fn size(&self) -> f64 {
         1.0 - self.stored.min(self.now) / self.stored.max(self.now)
     }
@@ -59,7 +59,7 @@ impl Shift {
 pub(crate) struct Drift(Vec<Shift>);
 
 impl Drift {
-    /// A value that one side lacks is not compared.
+    /// Records a metric if its values differ. Does nothing if either is missing.
     pub fn add(&mut self, setting: &str, metric: &Metric, stored: Option<f64>, now: Option<f64>) {
         if let (Some(stored), Some(now)) = (stored, now)
             && stored != now
@@ -80,8 +80,8 @@ impl Drift {
         }
     }
 
-    fn largest(&self, counts: impl Fn(&Metric) -> bool) -> Option<&Shift> {
-        let shifts = self.0.iter().filter(|shift| counts(&shift.metric));
-        shifts.max_by(|left, other| left.size().total_cmp(&other.size()))
+    fn largest(&self, include: impl Fn(&Metric) -> bool) -> Option<&Shift> {
+        let shifts = self.0.iter().filter(|shift| include(&shift.metric));
+        shifts.max_by(|a, b| a.size().total_cmp(&b.size()))
     }
 }

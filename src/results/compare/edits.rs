@@ -1,4 +1,4 @@
-//! What differs between the inputs of two results: fields of the scenario, data files, policies and the build.
+//! Diffs the inputs of two results: scenario fields, data files, policies and the build.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::scenario::quantity::same_label;
 /// Fields that hold text, even if it looks like a quantity.
 const TEXTS: [&str; 9] = ["name", "key", "key_prefix", "only", "value", "add", "remove", "file", "tag"];
 
-/// Each difference in words, such as `clients.users.retries 0 → 3`.
+/// Describes each difference, such as `clients.users.retries 0 → 3`.
 pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
     let [old, new] = sides.map(|side| side.files);
     let mut edits = Vec::new();
@@ -25,14 +25,14 @@ pub(super) fn edits(sides: [&Side<'_>; 2]) -> Vec<String> {
     edits
 }
 
-/// The data files and policies that both sides have but whose contents differ.
+/// Returns the data files and policies that both sides have but whose contents differ.
 pub(super) fn changed_files(sides: [&Side<'_>; 2]) -> Vec<String> {
     let [Some(old), Some(new)] = sides.map(|side| side.files.manifest().provenance().data) else { return Vec::new() };
     let changed = new.iter().filter(|(name, hash)| old.get(*name).is_some_and(|old| old != *hash));
     changed.map(|(name, _)| name.clone()).collect()
 }
 
-/// The stored scenario with its overrides.
+/// Returns the stored scenario with its overrides applied.
 pub(super) fn scenario(side: &Side<'_>) -> Option<Json> {
     let manifest = side.files.manifest();
     let source = manifest.provenance().build().scenario_source(side.scenario());
@@ -53,7 +53,7 @@ fn differences(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {
     };
     for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
         let [old, new] = [&old, &new].map(|side| side.get(name).copied().unwrap_or(&Json::Null));
-        // A member of a list goes by its old name, so that renaming it is one difference.
+        // Label a list item with its old name, so that renaming it counts as one difference.
         let member_name = [old, new].into_iter().find_map(|side| side["name"].as_str().or(side["label"].as_str()));
         let label = name.parse::<usize>().ok().and(member_name).unwrap_or(name);
         differences(format!("{path}.{label}").trim_start_matches('.'), old, new, edits);
@@ -72,7 +72,7 @@ fn are_equal_quantities(old: &Json, new: &Json) -> bool {
 }
 
 /// Sorts a new list of named objects into the order of the old list. Renamed objects take their old position, and added
-/// ones go last. `None` if the order is already the same.
+/// ones go last. Returns `None` if the order already matches.
 fn in_the_order_of(old: &Json, new: &Json) -> Option<Json> {
     let old = old.as_array()?;
     let mut list = new.as_array()?.clone();
@@ -88,15 +88,15 @@ fn old_index(old: &[Json], item: &Json) -> Option<usize> {
     if !item["name"].is_string() {
         return None;
     }
-    let by_name = old.iter().position(|known| known["name"] == item["name"]);
-    by_name.or_else(|| old.iter().position(|known| fields_but_name(known) == fields_but_name(item)))
+    let by_name = old.iter().position(|old_item| old_item["name"] == item["name"]);
+    by_name.or_else(|| old.iter().position(|old_item| fields_but_name(old_item) == fields_but_name(item)))
 }
 
 fn fields_but_name(item: &Json) -> Option<Vec<(&String, &Json)>> {
     Some(item.as_object()?.iter().filter(|(field, _)| *field != "name").collect())
 }
 
-/// The fields of an object, or the objects of a list by their number.
+/// Returns the fields of an object, or the items of a list of objects keyed by index.
 fn members(json: &Json) -> Option<BTreeMap<String, &Json>> {
     match json {
         Json::Null => Some(BTreeMap::new()),
@@ -104,7 +104,7 @@ fn members(json: &Json) -> Option<BTreeMap<String, &Json>> {
             Some(fields.iter().map(|(name, value)| (name.clone(), value)).collect())
         }
         Json::Array(list) if list.iter().any(Json::is_object) => {
-            Some(list.iter().enumerate().map(|(number, value)| (number.to_string(), value)).collect())
+            Some(list.iter().enumerate().map(|(index, value)| (index.to_string(), value)).collect())
         }
         _ => None,
     }

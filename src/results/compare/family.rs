@@ -1,4 +1,4 @@
-//! Metrics that say nearly the same, such as all latencies of deletes. A table has one row for them.
+//! Groups nearly equivalent metrics, such as all delete latencies, so that they share one row.
 
 use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
@@ -6,7 +6,7 @@ use crate::measure::metrics::OpClass;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct Family {
     topic: String,
-    /// `None` for a metric of several kinds of operations, or of none.
+    /// `None` unless this is the latency of a single kind of operation.
     op: Option<&'static str>,
 }
 
@@ -14,9 +14,9 @@ impl Family {
     /// Derives the family from the metric's path, so that a newly added metric needs no entry here.
     pub fn from_metric(metric: &Metric) -> Family {
         let path = metric.to_string();
-        let mut words = path.split(['.', '(']).peekable();
-        let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| words.next_if_eq(op).is_some());
-        let topic = match (words.next().unwrap_or_default(), words.next()) {
+        let mut segments = path.split(['.', '(']).peekable();
+        let op = OpClass::ALL.iter().map(|op| op.as_str()).find(|op| segments.next_if_eq(op).is_some());
+        let topic = match (segments.next().unwrap_or_default(), segments.next()) {
             ("latency_sent" | "latency_ok", _) => "latency",
             ("success" | "success_worst" | "unfinished" | "phantom", _) | (_, Some("failures")) => "failures",
             ("count" | "rate" | "goodput", _) => "throughput",
@@ -27,7 +27,7 @@ impl Family {
         Family { topic: topic.into(), op: op.filter(|op| topic == "latency" && !["ops", "update"].contains(op)) }
     }
 
-    /// Whether a row for `other` makes a row for this family redundant.
+    /// Returns whether a row for `other` makes a row for this family redundant.
     pub fn is_subsumed_by(&self, other: &Family) -> bool {
         self.topic == other.topic && (self.op == other.op || self.op.is_none())
     }

@@ -8,28 +8,28 @@ use crate::results::error::StoredError;
 use crate::results::reader::Table;
 use crate::scenario::policies::HASH_PREFIX;
 
-/// The keys of sentences that depend on how results were made, such as from shards, or on where the scenario was.
+/// The keys of messages that depend on how results were produced, such as from shards, or on the scenario's location.
 const CIRCUMSTANCES: [&str; 2] = ["notices", "replay"];
 
-/// The checksum of a journal's line. It covers all lines before it, so it repeats any difference in those.
+/// The key of a journal line's checksum. It covers all preceding lines, so it would repeat any difference in them.
 const CHECKSUM: &str = "xxh3";
 
-/// The most characters of a value that a difference keeps.
+/// The maximum number of characters of a value that a difference keeps.
 const VALUE_MAX: usize = 40;
 
-/// A value that a replay does not confirm.
+/// A stored value that a replay does not reproduce.
 pub(crate) struct Difference {
-    /// The file and the place in it.
+    /// The file name and the position within it.
     pub place: String,
     pub stored: String,
     pub now: String,
 }
 
-/// The outcome of comparing files.
+/// The accumulated result of comparing files.
 pub(crate) struct Differences {
-    /// Whether both sides are of one build. Otherwise only numbers that both have are compared.
+    /// Whether both sides come from the same build. Otherwise only numbers present in both are compared.
     is_exact: bool,
-    /// How many numbers were compared.
+    /// The count of numbers compared.
     pub numbers: u64,
     pub list: Vec<Difference>,
 }
@@ -39,21 +39,24 @@ impl Differences {
         Differences { is_exact, numbers: 0, list: Vec::new() }
     }
 
-    pub fn compare(&mut self, name: &str, stored: &[u8], now: &[u8]) -> Result<(), StoredError> {
-        let json = |bytes: &[u8]| serde_json::from_slice(bytes).unwrap_or(Json::Null);
+    pub fn compare(&mut self, name: &str, stored: &[u8], replayed: &[u8]) -> Result<(), StoredError> {
+        let parse_json = |bytes: &[u8]| serde_json::from_slice(bytes).unwrap_or(Json::Null);
         match name.rsplit('.').next() {
-            Some("csv") => self.tables(name, [stored, now])?,
-            Some("json") => self.json(&mut format!("{name}, "), &json(stored), &json(now)),
-            // The lines of another build have other columns, at other places.
+            Some("csv") => self.tables(name, [stored, replayed])?,
+            Some("json") => self.json(&mut format!("{name}, "), &parse_json(stored), &parse_json(replayed)),
+            // Lines written by another build have different columns in different positions.
             _ if !self.is_exact => {}
             extension => {
-                let [stored, now] = [stored, now].map(|bytes| bytes.split(|byte| *byte == b'\n').collect::<Vec<_>>());
-                self.count(name, "lines", [stored.len(), now.len()]);
-                for (at, (stored, now)) in stored.into_iter().zip(now).enumerate() {
-                    let place = format!("{name}, line {}", at + 1);
+                let [stored, replayed] =
+                    [stored, replayed].map(|bytes| bytes.split(|byte| *byte == b'\n').collect::<Vec<_>>());
+                self.count(name, "lines", [stored.len(), replayed.len()]);
+                for (index, (stored, replayed)) in stored.into_iter().zip(replayed).enumerate() {
+                    let location = format!("{name}, line {}", index + 1);
                     match extension {
-                        Some("jsonl") => self.json(&mut (place + ", "), &json(stored), &json(now)),
-                        _ => self.text(|| place, &String::from_utf8_lossy(stored), &String::from_utf8_lossy(now)),
+                        Some("jsonl") => self.json(&mut (location + ", "), &parse_json(stored), &parse_json(replayed)),
+                        _ => {
+                            self.text(|| location, &String::from_utf8_lossy(stored), &String::from_utf8_lossy(replayed))
+                        }
                     }
                 }
             }
@@ -62,72 +65,81 @@ impl Differences {
     }
 
     fn tables(&mut self, name: &str, texts: [&[u8]; 2]) -> Result<(), StoredError> {
-        let [stored, now] = texts.map(|text| Table::parse(Path::new(name), text, |_| true));
+        let [stored, replayed] = texts.map(|text| Table::parse(Path::new(name), text, |_| true));
         let stored = stored?;
-        let now = now?;
-        self.count(name, "columns", [stored.header().len(), now.header().len()]);
-        self.count(name, "rows", [stored.rows().count(), now.rows().count()]);
-        let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || now.has(column)).collect();
-        for (at, (stored, now)) in stored.rows().zip(now.rows()).enumerate() {
+        let replayed = replayed?;
+        self.count(name, "columns", [stored.header().len(), replayed.header().len()]);
+        self.count(name, "rows", [stored.rows().count(), replayed.rows().count()]);
+        let columns: Vec<_> = stored.header().iter().filter(|column| self.is_exact || replayed.has(column)).collect();
+        for (index, (stored, replayed)) in stored.rows().zip(replayed.rows()).enumerate() {
             for column in &columns {
-                self.text(|| format!("{name}, row {}, {column}", at + 1), stored.text(column), now.text(column));
+                self.text(
+                    || format!("{name}, row {}, {column}", index + 1),
+                    stored.text(column),
+                    replayed.text(column),
+                );
             }
         }
         Ok(())
     }
 
-    fn json(&mut self, place: &mut String, stored: &Json, now: &Json) {
-        let length = place.len();
-        let mut below = |this: &mut Differences, key: &str, stored: &Json, now: &Json| {
-            place.truncate(length);
-            place.extend([if place.ends_with(", ") { "" } else { "." }, key]);
-            this.json(place, stored, now);
+    fn json(&mut self, location: &mut String, stored: &Json, replayed: &Json) {
+        let length = location.len();
+        let mut compare_child = |this: &mut Differences, key: &str, stored: &Json, replayed: &Json| {
+            location.truncate(length);
+            location.extend([if location.ends_with(", ") { "" } else { "." }, key]);
+            this.json(location, stored, replayed);
         };
-        match (stored, now) {
-            (Json::Object(stored), Json::Object(now)) => {
-                let keys = stored.keys().chain(now.keys().filter(|key| !stored.contains_key(*key)));
+        match (stored, replayed) {
+            (Json::Object(stored), Json::Object(replayed)) => {
+                let keys = stored.keys().chain(replayed.keys().filter(|key| !stored.contains_key(*key)));
                 for key in keys.filter(|key| is_outcome(key, stored.get(*key).unwrap_or(&Json::Null))) {
-                    if self.is_exact || stored.contains_key(key) && now.contains_key(key) && key != "columns" {
-                        below(self, key, stored.get(key).unwrap_or(&Json::Null), now.get(key).unwrap_or(&Json::Null));
+                    if self.is_exact || stored.contains_key(key) && replayed.contains_key(key) && key != "columns" {
+                        compare_child(
+                            self,
+                            key,
+                            stored.get(key).unwrap_or(&Json::Null),
+                            replayed.get(key).unwrap_or(&Json::Null),
+                        );
                     }
                 }
             }
-            (Json::Array(stored), Json::Array(now)) => {
-                for (at, (stored, now)) in stored.iter().zip(now).enumerate() {
-                    below(self, &at.to_string(), stored, now);
+            (Json::Array(stored), Json::Array(replayed)) => {
+                for (index, (stored, replayed)) in stored.iter().zip(replayed).enumerate() {
+                    compare_child(self, &index.to_string(), stored, replayed);
                 }
-                self.count(&place[..length], "items", [stored.len(), now.len()]);
+                self.count(&location[..length], "items", [stored.len(), replayed.len()]);
             }
-            _ => self.text(|| place.clone(), &stored.to_string(), &now.to_string()),
+            _ => self.text(|| location.clone(), &stored.to_string(), &replayed.to_string()),
         }
     }
 
-    fn count(&mut self, place: &str, what: &str, [stored, now]: [usize; 2]) {
-        if self.is_exact && stored != now {
-            self.add(format!("{place}, the number of {what}"), &stored.to_string(), &now.to_string());
+    fn count(&mut self, location: &str, noun: &str, [stored, replayed]: [usize; 2]) {
+        if self.is_exact && stored != replayed {
+            self.add(format!("{location}, the number of {noun}"), &stored.to_string(), &replayed.to_string());
         }
     }
 
-    fn text(&mut self, place: impl FnOnce() -> String, stored: &str, now: &str) {
-        let [first, other] = [stored, now].map(|text| text.parse::<f64>().ok());
-        self.numbers += u64::from(first.is_some());
-        let is_same = stored == now || first.is_some() && first == other;
-        if !is_same && (self.is_exact || first.is_some() || other.is_some()) {
-            self.add(place(), stored, now);
+    fn text(&mut self, location: impl FnOnce() -> String, stored: &str, replayed: &str) {
+        let [stored_number, replayed_number] = [stored, replayed].map(|text| text.parse::<f64>().ok());
+        self.numbers += u64::from(stored_number.is_some());
+        let is_same = stored == replayed || stored_number.is_some() && stored_number == replayed_number;
+        if !is_same && (self.is_exact || stored_number.is_some() || replayed_number.is_some()) {
+            self.add(location(), stored, replayed);
         }
     }
 
-    fn add(&mut self, place: String, stored: &str, now: &str) {
-        let [stored, now] = [stored, now].map(|text| match text {
+    fn add(&mut self, location: String, stored: &str, replayed: &str) {
+        let [stored, replayed] = [stored, replayed].map(|text| match text {
             "" | "null" => "nothing".into(),
             _ => text.chars().take(VALUE_MAX).collect(),
         });
-        self.list.push(Difference { place, stored, now });
+        self.list.push(Difference { place: location, stored, now: replayed });
     }
 }
 
-/// Whether a field says what happened in the runs. The code of a policy may change, as by a comment, and give the same.
+/// Returns whether a field describes what happened in the runs. A policy's hash does not: even a comment changes it.
 fn is_outcome(key: &str, value: &Json) -> bool {
-    let is_hash_of_policy = key.starts_with(HASH_PREFIX) && value.is_string();
-    !CIRCUMSTANCES.contains(&key) && key != CHECKSUM && !is_hash_of_policy
+    let is_policy_hash = key.starts_with(HASH_PREFIX) && value.is_string();
+    !CIRCUMSTANCES.contains(&key) && key != CHECKSUM && !is_policy_hash
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
-/// Whether two groups send the same operations at the same times.
+/// Returns whether two groups send the same operations at the same times.
 pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {
     (old.count, old.start, old.stop, &old.operations) == (new.count, new.start, new.stop, &new.operations)
         && (&old.arrival, &old.keys, old.shares()) == (&new.arrival, &new.keys, new.shares())
@@ -12,7 +12,7 @@ pub(super) fn offer_same_load(old: &ClientGroup, new: &ClientGroup) -> bool {
         && (old.fan_out, old.scrambled) == (new.fan_out, new.scrambled)
 }
 
-/// Whether the new group sends the same operations as the old one, but at a higher rate or from more closed-loop sessions.
+/// Returns whether the new group sends the same operations at a higher rate or from more closed-loop sessions.
 pub(super) fn offers_more_load(old: &ClientGroup, new: &ClientGroup) -> bool {
     let mut scaled = ClientGroup { count: new.count.max(old.count), ..old.clone() };
     match (&mut scaled.arrival, &new.arrival) {
@@ -35,8 +35,8 @@ fn have_the_same_work(old: &ClientGroup, new: &ClientGroup) -> bool {
 
 type Likeness = fn(&ClientGroup, &ClientGroup) -> bool;
 
-/// Tests for whether two groups are the same, the most reliable first. The flag says whether any match will do when
-/// several old groups pass the test.
+/// Predicates for matching two groups, the most reliable first. The flag says whether any match is acceptable when
+/// several old groups qualify.
 const SIGNS: [(Likeness, bool); 4] = [
     (differ_only_in_name, true),
     (|old, new| have_the_same_work(old, new) && old.location == new.location, false),
@@ -44,30 +44,31 @@ const SIGNS: [(Likeness, bool); 4] = [
     (|old, new| old.name == new.name, true),
 ];
 
-/// The matched `[old, new]` groups, in the order of the new scenario. Groups without a certain match are left out.
+/// Returns the matched `[old, new]` groups in the order of the new scenario, omitting those without a certain match.
 pub(super) fn matched_groups<'a>(old: &'a Spec, new: &'a Spec) -> Vec<[&'a ClientGroup; 2]> {
     if let ([old], [new]) = (&old.clients[..], &new.clients[..]) {
         return vec![[old, new]];
     }
-    let mut left = BTreeMap::from_iter(old.clients.iter().map(|group| (&*group.name, group)));
-    let mut partners = Vec::new();
+    let mut unmatched = BTreeMap::from_iter(old.clients.iter().map(|group| (&*group.name, group)));
+    let mut matches = Vec::new();
     for group in &new.clients {
-        let is_unmoved = left.get(&*group.name).is_some_and(|old| have_the_same_work(old, group));
-        partners.push(if is_unmoved { left.remove(&*group.name) } else { None });
+        let is_unchanged = unmatched.get(&*group.name).is_some_and(|old| have_the_same_work(old, group));
+        matches.push(if is_unchanged { unmatched.remove(&*group.name) } else { None });
     }
 
     for (is_same, are_interchangeable) in SIGNS {
-        for (at, group) in new.clients.iter().enumerate() {
-            if partners[at].is_some() {
+        for (index, group) in new.clients.iter().enumerate() {
+            if matches[index].is_some() {
                 continue;
             }
-            let mut candidates = left.values().copied().filter(|old| is_same(old, group));
+            let mut candidates = unmatched.values().copied().filter(|old| is_same(old, group));
             let Some(first) = candidates.next() else { continue };
-            let rivals = new.clients.iter().zip(&partners).filter(|(new, old)| old.is_none() && is_same(first, new));
-            if are_interchangeable || candidates.next().is_none() && rivals.count() == 1 {
-                partners[at] = left.remove(&*first.name);
+            let competitors =
+                new.clients.iter().zip(&matches).filter(|(new, old)| old.is_none() && is_same(first, new));
+            if are_interchangeable || candidates.next().is_none() && competitors.count() == 1 {
+                matches[index] = unmatched.remove(&*first.name);
             }
         }
     }
-    partners.into_iter().zip(&new.clients).filter_map(|(old, new)| Some([old?, new])).collect()
+    matches.into_iter().zip(&new.clients).filter_map(|(old, new)| Some([old?, new])).collect()
 }

@@ -36,10 +36,10 @@ impl Weakening<'_> {
     }
 }
 
-/// The guarantees that the new scenario loses even at equal speeds, with their reasons, by the index in `clients`.
+/// Returns the guarantees that the new scenario loses even at equal speeds, with reasons, by `clients` index.
 ///
-/// A queue has no bound, so even a very fast CPU voids an argument about time. That is no change of the protocol, and
-/// it must not hide one either.
+/// Queues are unbounded, so even a very fast CPU invalidates any timing argument. That is not a protocol change, and it
+/// must not hide one either.
 pub(super) fn given_up(
     specs @ [old, new]: [&Spec; 2],
     clients: &[Vec<Option<&str>>; 2],
@@ -47,11 +47,12 @@ pub(super) fn given_up(
 ) -> BTreeMap<(usize, Property), String> {
     let mut lost = BTreeMap::new();
     for speeds in [old, new, &old.with_harmless_speeds()] {
-        let [were, are] = [0, 1].map(|side| guarantees_of(&specs[side].with_speeds_of(speeds), &clients[side]));
-        for (at, (were, are)) in were.iter().zip(&are).enumerate() {
-            for (property, was, is) in by_property([were, are]) {
-                if let Some(reason) = weakening(property, was, is, faults_differ).and_then(Weakening::loss) {
-                    lost.entry((at, property)).or_insert(reason);
+        let [old_lists, new_lists] =
+            [0, 1].map(|side| guarantees_of(&specs[side].with_speeds_of(speeds), &clients[side]));
+        for (index, (old_list, new_list)) in old_lists.iter().zip(&new_lists).enumerate() {
+            for (property, before, after) in by_property([old_list, new_list]) {
+                if let Some(reason) = weakening(property, before, after, faults_differ).and_then(Weakening::loss) {
+                    lost.entry((index, property)).or_insert(reason);
                 }
             }
         }
@@ -59,7 +60,7 @@ pub(super) fn given_up(
     lost
 }
 
-/// The old and the new guarantee of each property.
+/// Pairs the old and new guarantees of each property.
 pub(super) fn by_property(
     [old, new]: [&[PropertyGuarantee]; 2],
 ) -> impl Iterator<Item = (Property, &PropertyGuarantee, &PropertyGuarantee)> {
@@ -74,7 +75,7 @@ pub(super) fn weakening<'a>(
     new: &'a PropertyGuarantee,
     faults_differ: bool,
 ) -> Option<Weakening<'a>> {
-    // An earlier format whose scenario cannot be read does not tell which reasons are new.
+    // For an old format with an unreadable scenario, it is unknown which reasons are new.
     if !old.guaranteed && old.reasons.is_empty() {
         return None;
     }
@@ -85,9 +86,10 @@ pub(super) fn weakening<'a>(
     }
 
     // Ignore the threat of late writes here: it is nearly always present, and would hide the loss of other guarantees.
-    let lasting: Vec<_> = old.reasons.iter().filter(|reason| !is_about_late_writes(reason)).collect();
-    // The other threats to honest acknowledgements only keep the judge from verifying them.
-    if property == Property::AcksAreHonest || lasting.iter().any(|reason| reason.origin == Origin::Configuration) {
+    let other_reasons: Vec<_> = old.reasons.iter().filter(|reason| !is_about_late_writes(reason)).collect();
+    // The other threats to honest acknowledgements only prevent the checker from verifying them.
+    if property == Property::AcksAreHonest || other_reasons.iter().any(|reason| reason.origin == Origin::Configuration)
+    {
         return None;
     }
 
@@ -96,12 +98,12 @@ pub(super) fn weakening<'a>(
         if had_late_writes && is_about_late_writes(reason) {
             continue;
         }
-        let is_due_to_the_change = match reason.origin {
+        let is_caused_by_change = match reason.origin {
             Origin::Configuration => true,
-            Origin::Faults => !faults_differ && lasting.is_empty(),
+            Origin::Faults => !faults_differ && other_reasons.is_empty(),
             Origin::Settle | Origin::Runs => false,
         };
-        if is_due_to_the_change {
+        if is_caused_by_change {
             return Some(Weakening::Lost(&reason.text));
         }
     }
@@ -111,7 +113,7 @@ pub(super) fn weakening<'a>(
     None
 }
 
-/// Levels and counts are two spellings of the same quorums, so their threats are of one kind.
+/// Returns the kind of threat. Levels and counts are two notations for the same quorums, so their threats share a kind.
 fn threat_kind(reason: &Reason) -> String {
     reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name())
 }
@@ -125,17 +127,17 @@ fn is_about_late_writes(reason: &Reason) -> bool {
     Threat::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
 }
 
-/// The client groups whose read quorums no longer intersect the write quorums of some group, by property and reason.
+/// Returns the client groups whose read quorums no longer intersect some group's write quorums, by property and reason.
 ///
 /// Threats cannot show this if other quorums on the same keys never intersected, as with `local_quorum` in two regions.
 pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Property, &'static str), Vec<&'a str>> {
     let before = Quorums::new(old);
     let after = Quorums::new(new);
-    // Groups with equal quorums are merged, because every pair is examined.
+    // Merge groups with equal quorums, because every pair is examined.
     let mut classes: Vec<([GroupQuorums; 2], Vec<&str>)> = Vec::new();
     for [old_group, new_group] in matched_groups(old, new) {
         let quorums = [before.for_group(old_group), after.for_group(new_group)];
-        match classes.iter_mut().find(|(known, _)| *known == quorums) {
+        match classes.iter_mut().find(|(class_quorums, _)| *class_quorums == quorums) {
             Some((_, names)) => names.push(&new_group.name),
             None => classes.push((quorums, vec![&new_group.name])),
         }
@@ -161,7 +163,7 @@ pub(super) fn lost_overlaps<'a>(old: &'a Spec, new: &'a Spec) -> BTreeMap<(Prope
     lost
 }
 
-/// How long a delete is remembered; `None` means forever.
+/// Returns how long a delete is remembered, or `None` for forever.
 pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
     match spec.cluster.deletes {
         Deletes::Tombstone { keep, .. } => keep,
@@ -169,7 +171,7 @@ pub(super) fn tombstone_lifetime(spec: &Spec) -> Option<Span> {
     }
 }
 
-/// The hint window, if clients delete and the lifetime of tombstones was reduced to below it. An outage that hints used
+/// Returns the hint window if clients delete and the tombstone lifetime was reduced below it. An outage that hints used
 /// to cover can then undo a delete.
 pub(super) fn undercut_hint_window(old: &Spec, new: &Spec) -> Option<Span> {
     let window = hint_window_beyond_tombstones(new)?;
@@ -182,23 +184,25 @@ fn hint_window_beyond_tombstones(spec: &Spec) -> Option<Span> {
     (tombstone_lifetime(spec)? < window).then_some(window)
 }
 
-/// A note for each new or nearer threat that needs more time than the runs have.
+/// Returns a note for each new or earlier-acting threat that the runs are too short to trigger.
 pub(super) fn long_run_threats(old: &Spec, new: &Spec) -> Vec<String> {
-    let now = new.threats();
-    let [before, later] = [old, new].map(|spec| spec.threats().in_the_long_run());
+    let within_runs = new.threats();
+    let [old_long_run, new_long_run] = [old, new].map(|spec| spec.threats().in_the_long_run());
     let is_new = |threat: &Threat| {
-        later.has(*threat) && !now.has(*threat) && (!before.has(*threat) || has_lower_limit(*threat, [old, new]))
+        new_long_run.has(*threat)
+            && !within_runs.has(*threat)
+            && (!old_long_run.has(*threat) || has_lower_limit(*threat, [old, new]))
     };
     let threats = Property::NoLostAcknowledgedWrites.threats().filter(is_new);
     threats
         .map(|threat| {
-            let how = if before.has(threat) { "sooner in new" } else { "only in new" };
-            format!("{how}: {}, but not within these runs; longer ones lose guarantees", threat.reason())
+            let prefix = if old_long_run.has(threat) { "sooner in new" } else { "only in new" };
+            format!("{prefix}: {}, but not within these runs; longer ones lose guarantees", threat.reason())
         })
         .collect()
 }
 
-/// Whether the new scenario has a lower lifetime or count at which this threat acts.
+/// Returns whether the new scenario lowers a lifetime or count at which this threat takes effect.
 fn has_lower_limit(threat: Threat, specs: [&Spec; 2]) -> bool {
     let [old, new] = specs.map(|spec| limits_against(threat, spec).map(|limit| limit.unwrap_or(u64::MAX)));
     old.iter().zip(&new).any(|(old, new)| new < old)
@@ -212,18 +216,19 @@ fn limits_against(threat: Threat, spec: &Spec) -> [Option<u64>; 2] {
     }
 }
 
-/// The old and the new W of the client group with the lowest W among those whose W fell. Only a run that loses a disk
-/// would show the cost of that change.
+/// Returns the old and new W of the client group with the lowest W among those whose W fell. Only a run that loses a
+/// disk would show the cost of that change.
 pub(super) fn fewer_copies(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
     let [old_names, new_names] = [old, new].map(NameTable::of);
     let clients = matched_groups(old, new).into_iter().map(|pair| pair.map(Some)).chain([[None; 2]]);
-    let copies = clients
-        .filter_map(|[was, is]| Some([copies_at_ack(old, &old_names, was)?, copies_at_ack(new, &new_names, is)?]));
+    let copies = clients.filter_map(|[old_group, new_group]| {
+        Some([copies_at_ack(old, &old_names, old_group)?, copies_at_ack(new, &new_names, new_group)?])
+    });
     copies.filter(|[old, new]| new < old).min_by_key(|[_, new]| *new)
 }
 
-/// What a key has fewer of, with the old and the new number: copies, or else regions with copies. Fewer copies need less
-/// repair, so runs without the loss of several disks or of a region would show only gains.
+/// Returns the label and the old and new counts if keys have fewer replicas, or else fewer regions with replicas. Fewer
+/// replicas need less repair, so runs that lose neither several disks nor a region would show only gains.
 pub(super) fn fewer_kept(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 2])> {
     let replicas = [old, new].map(|spec| Replicas::of(spec, &NameTable::of(spec)));
     let copies = replicas.each_ref().map(|replicas| replicas.copies(None).n);
@@ -231,7 +236,7 @@ pub(super) fn fewer_kept(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
 
-/// How many mechanisms bring a replica the writes that it has missed, without a request for their keys.
+/// Counts the mechanisms that deliver missed writes to a replica without a request for their keys.
 pub(super) fn background_repairs(spec: &Spec) -> u32 {
     let has_hints = spec.cluster.hints.as_on().is_some();
     let has_anti_entropy = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());

@@ -1,4 +1,4 @@
-//! Pairs the settings of two results: by their values on the axes, and drills also by the region that they hit.
+//! Pairs the settings of two results by their axis values, and drills also by their target region.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::scenario::quantity::same_label;
 pub(super) struct SettingPair<'a> {
     pub settings: [&'a StoredSetting; 2],
     pub name: String,
-    /// The regions that the old and the new drill hit, as `region:NAME`, if one stands for the other.
+    /// The target regions of the old and new drills, as `region:NAME`, if one corresponds to the other.
     pub swapped_regions: Option<[String; 2]>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> SettingPair<'a> {
     }
 }
 
-/// The settings that are compared with each other, and the names of those without a partner.
+/// The matched settings, and the names of the unmatched ones.
 #[derive(Default)]
 pub(super) struct Matching<'a> {
     pub matched: Vec<SettingPair<'a>>,
@@ -44,7 +44,7 @@ impl<'a> Matching<'a> {
             let is_mutual = old_index.partner(new).is_some_and(|partner| partner.number == old.number);
             let name = if is_mutual {
                 paired_new.insert(new.number);
-                // Of two spellings of the same values, the longer one is shown.
+                // If the same values are spelled in two ways, show the longer name.
                 let is_respelled = old.values == new.values && old.name.len() > new.name.len();
                 if is_respelled { old.name.clone() } else { new.name.clone() }
             } else if new_settings.iter().any(|setting| setting.name == old.name) {
@@ -64,7 +64,7 @@ impl<'a> Matching<'a> {
     }
 }
 
-/// The settings of one side, by [`values_without_place`].
+/// The settings of one side, keyed by `normalized_values`.
 struct Index<'a>(BTreeMap<BTreeMap<String, String>, Vec<&'a StoredSetting>>);
 
 impl<'a> Index<'a> {
@@ -76,15 +76,15 @@ impl<'a> Index<'a> {
         index
     }
 
-    /// Finds the partner for a setting of the other side. The label of a drill depends on the ring, so its region comes
-    /// first. A place without a drill of its own is represented by the plain `NAME`.
+    /// Finds the match for a setting of the other side. A drill's label depends on the ring, so its region is tried
+    /// first. A place without its own drill falls back to the plain `NAME`.
     fn partner(&self, setting: &StoredSetting) -> Option<&'a StoredSetting> {
         let plain = values_without_place(setting);
         let candidates = self.0.get(&plain)?;
         let region = drill_region(setting);
         if region.is_some() {
-            let nearby = candidates.iter().filter(|other| drill_region(other) == region);
-            if let Some(best) = nearby.min_by_key(|other| other.values != setting.values) {
+            let same_region = candidates.iter().filter(|other| drill_region(other) == region);
+            if let Some(best) = same_region.min_by_key(|other| other.values != setting.values) {
                 return Some(best);
             }
         }
@@ -93,7 +93,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// The values on the axes, with `NAME` for a drill `NAME:PLACE`.
+/// Returns the axis values, with a drill's `NAME:PLACE` shortened to `NAME`.
 fn values_without_place(setting: &StoredSetting) -> BTreeMap<String, String> {
     let mut values = setting.values.clone();
     if let Some(label) = values.get_mut(DRILL)
@@ -108,7 +108,7 @@ fn drill_region(setting: &StoredSetting) -> Option<String> {
     if setting.values.contains_key(DRILL) { target_region(setting.spec.as_ref()?) } else { None }
 }
 
-/// Only one of several equivalent regions is drilled, and the ring decides which.
+/// Returns the target regions if they differ. Only one of several equivalent regions is drilled, depending on the ring.
 fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
     let targets = [drill_region(settings[0])?, drill_region(settings[1])?];
     if targets[0] == targets[1] {
@@ -123,15 +123,19 @@ fn swapped_regions(settings: [&StoredSetting; 2]) -> Option<[String; 2]> {
     Some(targets.map(|target| format!("{REGION_PREFIX}{target}")))
 }
 
-/// Respells old axis values as the new side spells the same quantity, so that their settings match. Spellings that both
-/// sides have are kept, and each value is matched at most once.
+/// Rewrites old axis values in the new side's spelling of the same quantity, so that their settings match. Spellings
+/// present on both sides are kept, and each value is matched at most once.
 pub(super) fn unify_axis_spellings([old, new]: &mut [Vec<StoredSetting>; 2]) {
-    let [of_old, of_new] =
-        [&*old, &*new].map(|all| BTreeSet::from_iter(all.iter().flat_map(|setting| setting.values.clone())));
-    let mut unpaired: Vec<_> = of_new.difference(&of_old).collect();
-    for (axis, label) in of_old.difference(&of_new) {
-        let Some(at) = unpaired.iter().position(|(on, other)| on == axis && same_label(label, other)) else { continue };
-        let (_, spelling) = unpaired.remove(at);
+    let [old_values, new_values] =
+        [&*old, &*new].map(|settings| BTreeSet::from_iter(settings.iter().flat_map(|setting| setting.values.clone())));
+    let mut unpaired: Vec<_> = new_values.difference(&old_values).collect();
+    for (axis, label) in old_values.difference(&new_values) {
+        let Some(index) =
+            unpaired.iter().position(|(other_axis, other_label)| other_axis == axis && same_label(label, other_label))
+        else {
+            continue;
+        };
+        let (_, spelling) = unpaired.remove(index);
         for value in old.iter_mut().filter_map(|setting| setting.values.get_mut(axis)).filter(|value| *value == label) {
             value.clone_from(spelling);
         }

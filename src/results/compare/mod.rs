@@ -1,4 +1,6 @@
-//! What has changed between two stored results. Nothing is simulated.
+//! Compares two stored results without simulating anything.
+//!
+//! `matching` pairs their settings, `setting` builds the rows of each pair, and `verdict` assigns the verdicts.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
@@ -43,7 +45,7 @@ use side::StoredSetting;
 const SIDES: [&str; 2] = ["old", "new"];
 const QUANTILES: [f64; 3] = [0.5, 0.99, 0.999];
 
-/// The verdict of a comparison on one measure. The variants are ordered from the most urgent to the least.
+/// The verdict on one compared measure. Variants are ordered from most to least urgent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 #[non_exhaustive]
 pub enum ChangeVerdict {
@@ -53,13 +55,13 @@ pub enum ChangeVerdict {
     #[default]
     Undecided,
     Better,
-    /// Only new runs had a transient harm, but so little of it that their different seeds can explain it.
+    /// Only new runs had a transient harm, and it was rare enough that their different seeds can explain it.
     TooRare,
-    /// The difference is within the noise or the tolerance. That does not make the two equal.
+    /// The difference is within the noise or the tolerance, which does not imply equality.
     NoChangeSeen,
     /// The runs have the same events and the same values.
     Identical,
-    /// A cost, or a description of the runs, has clearly changed. Only in [`Changes::also_changed`].
+    /// A cost or a descriptive metric changed significantly. Occurs only in [`Changes::also_changed`].
     Changed,
 }
 
@@ -69,7 +71,7 @@ impl ChangeVerdict {
     const ALL: [Self; 7] =
         [Self::Worse, Self::Undecided, Self::Better, Self::TooRare, Self::NoChangeSeen, Self::Identical, Self::Changed];
 
-    /// The verdict's name on the screen and in JSON.
+    /// Returns the verdict's label in terminal output and JSON.
     pub const fn words(self) -> &'static str {
         match self {
             Self::Worse => "worse",
@@ -92,56 +94,58 @@ impl ChangeVerdict {
 }
 
 record! {
-    /// One measure of one setting, in the old and the new results.
+    /// One row of a comparison: a measure of one setting in the old and new results.
+    #[doc(alias = "ComparisonRow")]
     #[derive(Clone, PartialEq, Debug, Default)]
     #[non_exhaustive]
     pub struct Change {
-        /// Its values on the axes; empty without axes.
+        /// The setting's axis values; empty without axes.
         pub setting: String,
-        /// Such as `lost writes` or `get P99`. It is `runs` if the new results lack runs, `full load`
-        /// for what a sample cannot judge, and `clients NAME` for a changed group without a partner.
+        /// The name of the measure, such as `lost writes` or `get P99`. Special values are `runs` (the new results lack
+        /// runs), `full load` (a sampled run cannot evaluate the change) and `clients NAME` (a changed group has no
+        /// match).
         pub measure: String,
-        /// Whether it counts a harm that no repair undoes, such as lost writes.
+        /// Whether the row counts a harm that repair cannot undo, such as lost writes.
         pub(crate) is_permanent_harm: bool [Sparse],
-        /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
+        /// `fraction`, `ms`, `per_s`, `count` (mean per run), `number`, or `guarantee` for a row without values.
         pub unit: String,
-        /// Of the paired runs, as tables have it. A percentile that failures reach is that of the successes. A time that never ended
-        /// in one of the runs is infinite, and `null` in JSON.
+        /// The value over the paired runs, as shown in tables. If failures reach a percentile, this is the percentile
+        /// of the successes. A duration that never ended in some run is infinite, or `null` in JSON.
         pub old: Option<f64>,
         pub new: Option<f64>,
-        /// Of a harm: the paired runs that had any.
+        /// For a harm, the number of paired runs in which it occurred.
         pub old_runs_with: Option<usize>,
         pub new_runs_with: Option<usize>,
-        /// The number of pairs.
+        /// The number of run pairs.
         pub seeds: usize,
         pub verdict: ChangeVerdict,
-        /// What the screen says after the verdict.
+        /// The explanation printed after the verdict.
         pub reason: String,
-        /// Whether `reason` begins with the size of the change, and so continues the verdict: `worse by 20%`.
+        /// Whether `reason` starts with the size of the change and continues the verdict, as in `worse by 20%`.
         pub(crate) reason_is_size: bool [Sparse],
-        /// The mean difference in standard errors, and what it must exceed.
+        /// The mean difference in standard errors, which must exceed `t_critical`.
         pub t: Option<f64>,
         pub t_critical: Option<f64>,
-        /// Of a percentile with no change seen: by what share it may still have grown.
+        /// For a percentile with no change seen, the upper bound on its relative growth.
         pub at_most: Option<f64>,
         /// The seed of the worst new run, if the row is worse or that run is an outlier.
         pub worst_seed: Option<u64>,
-        /// The shell command that repeats that run.
+        /// The shell command that replays that run.
         pub replay: Option<String>,
-        /// Whether the old and the new configuration guarantee that this cannot go wrong.
+        /// Whether the old and new configurations guarantee that this cannot go wrong.
         pub old_guaranteed: bool,
         pub new_guaranteed: bool,
-        /// If the change has taken a guarantee away: what can now go wrong, and why.
+        /// If the change removed a guarantee, what can now go wrong and why.
         pub lost_guarantee: Option<String>,
-        /// What tables show for the two sides, where a number cannot say it: a share of failures, a lower bound, a
-        /// mechanism that is off.
+        /// The table cell of each side, where a number cannot express it: a failure rate, a lower bound or a disabled
+        /// mechanism.
         pub(crate) old_cell: Option<StoredCell> [Sparse],
         pub(crate) new_cell: Option<StoredCell> [Sparse],
     }
 }
 
 impl Change {
-    /// Shows what the tables of the two sides have. A test may rest on other values, such as the mean of the runs.
+    /// Sets the displayed values from each side's table cell. The test may have used others, such as per-run means.
     fn show(&mut self, cells: [Cell; 2]) {
         let sides = [(&mut self.old, &mut self.old_cell), (&mut self.new, &mut self.new_cell)];
         for ((value, stored), cell) in sides.into_iter().zip(cells) {
@@ -155,29 +159,30 @@ impl Change {
 }
 
 record! {
-    /// The comparison of two results.
+    /// The result of comparing two stored results.
+    #[doc(alias = "ComparisonReport")]
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Changes {
         /// The directory of the old results; `old` if they are in memory.
         pub old: String,
         pub new: String,
-        /// What differs in the scenario, its data files and policies, and the build.
+        /// The differences in the scenario, its data files and policies, and the build.
         pub edits: Vec<String>,
-        /// The fewest and the most pairs of runs that a setting has.
+        /// The minimum and maximum number of run pairs per setting.
         pub seeds: (usize, usize),
         pub tolerance: f64,
-        /// By setting.
+        /// The compared measures, grouped by setting.
         pub rows: Vec<Change>,
-        /// What else has clearly changed, but not for the worse: one metric of each family.
+        /// Other significant changes that are not regressions, with one metric per family.
         pub also_changed: Vec<Change>,
         /// What was not compared, and why.
         pub notes: Vec<String>,
-        /// The notes about guarantees that the new side may lack, without their settings.
+        /// The notes about guarantees that the new side may lack, without setting names.
         pub(crate) warnings: Vec<String> [Sparse],
         /// The settings and directories that have no verdict.
         pub(crate) left_out: Vec<Omission> [Sparse],
-        /// Whether a number was not compared because the two builds count it differently.
+        /// Whether a metric was skipped because the two builds count it differently.
         pub(crate) recounted: bool [Sparse],
     }
     and {
@@ -186,29 +191,29 @@ record! {
     }
 }
 
-/// Maps each note to its position among a setting's notes (most urgent first) and to the settings that have it.
+/// Maps each note to its position within a setting's notes (most urgent first) and to the settings that have it.
 type Notes = BTreeMap<String, (usize, BTreeSet<String>)>;
 
 const DRILLS_NOTE: &str = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
 
 impl Changes {
-    /// Violated if any row is worse, and otherwise inconclusive if any is undecided.
+    /// Returns violated if any row is worse, and otherwise inconclusive if any is undecided.
     pub fn status(&self) -> Status {
-        let of_rows = self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive);
-        of_rows.max(if self.unfinished().is_some() { Status::Inconclusive } else { Status::Passed })
+        let row_status = self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive);
+        row_status.max(if self.unfinished().is_some() { Status::Inconclusive } else { Status::Passed })
     }
 
-    /// A directory whose results a later sweep was about to replace.
+    /// Returns the omission for a directory whose results a later, unfinished sweep was about to replace.
     pub(crate) fn unfinished(&self) -> Option<&Omission> {
         self.left_out.iter().find(|omission| omission.excuse == Excuse::None)
     }
 
-    /// The verdict in words, such as `1 worse, 2 better`.
+    /// Returns a summary of the verdicts, such as `1 worse, 2 better`.
     pub fn statement(&self) -> String {
         let count = |verdict: ChangeVerdict| self.rows.iter().filter(|row| row.verdict == verdict).count();
-        let found = ChangeVerdict::ALL[..4].iter().filter(|verdict| count(**verdict) > 0);
-        let found =
-            found.map(|verdict| format!("{} {}", count(*verdict), verdict.words())).collect::<Vec<_>>().join(", ");
+        let tally = ChangeVerdict::ALL[..4].iter().filter(|verdict| count(**verdict) > 0);
+        let tally =
+            tally.map(|verdict| format!("{} {}", count(*verdict), verdict.words())).collect::<Vec<_>>().join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
             Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {
@@ -221,13 +226,13 @@ impl Changes {
             Some(ChangeVerdict::NoChangeSeen | ChangeVerdict::Identical | ChangeVerdict::Changed) => {
                 if self.also_changed.is_empty() { "No change seen" } else { "Nothing got worse for clients" }.into()
             }
-            Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{found}, none seen to be worse"),
-            Some(ChangeVerdict::Worse | ChangeVerdict::Undecided) => found,
+            Some(ChangeVerdict::Better | ChangeVerdict::TooRare) => format!("{tally}, none seen to be worse"),
+            Some(ChangeVerdict::Worse | ChangeVerdict::Undecided) => tally,
         }
     }
 
-    /// Whether all measures that both sides have are identical. A harm that only the new side measures is no difference
-    /// if its count is zero.
+    /// Returns whether all measures present on both sides are identical. A harm that only the new side measures is
+    /// ignored if its count is zero.
     fn are_identical(&self) -> bool {
         let mut shared = self.rows.iter().filter(|row| row.old.is_some()).peekable();
         self.status() == Status::Passed
@@ -236,16 +241,17 @@ impl Changes {
             && shared.all(|row| row.verdict == ChangeVerdict::Identical)
     }
 
-    /// A caveat about what the comparison cannot show with its number of seeds.
+    /// Returns a caveat about what this number of seeds cannot show.
     pub(crate) fn caveat(&self) -> Option<String> {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
-        let more = if has_outlier { " More seeds may decide." } else { "" };
+        let more_seeds_hint = if has_outlier { " More seeds may decide." } else { "" };
         let caveat = match self.seeds.0 {
             _ if self.are_identical() => "With other seeds the runs may differ.".into(),
             ..SEEDS_MIN => {
                 format!("A verdict on numbers needs {SEEDS_MIN} seeds on both sides, and rare harms need 80.")
             }
-            seeds => few_seeds(seeds).map_or(more.trim_start().into(), |few| format!("{few}.{more}")),
+            seeds => few_seeds(seeds)
+                .map_or(more_seeds_hint.trim_start().into(), |warning| format!("{warning}.{more_seeds_hint}")),
         };
         if !self.rows.is_empty() && !caveat.is_empty() { Some(caveat) } else { None }
     }
@@ -253,54 +259,55 @@ impl Changes {
     /// Compares the old results with the new.
     ///
     /// # Errors
-    /// The two sides have no setting in common, or their runs cannot be read.
+    /// Fails if the sides have no setting in common, or their runs cannot be read.
     pub(crate) fn of(sides: [&Side<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
-        let names = [0, 1].map(|at| match sides[at].files.path().display().to_string() {
-            path if path.is_empty() => SIDES[at].into(),
+        let names = [0, 1].map(|index| match sides[index].files.path().display().to_string() {
+            path if path.is_empty() => SIDES[index].into(),
             path => path,
         });
-        if let Some(at) = sides.iter().position(|side| side.has_cases() && side.journal.is_none()) {
-            return Err(Cause::DrillsWithoutJournal.at(&names[at]));
+        if let Some(index) = sides.iter().position(|side| side.has_cases() && side.journal.is_none()) {
+            return Err(Cause::DrillsWithoutJournal.at(&names[index]));
         }
         let mut settings = sides.map(|side| side.settings(true));
-        // If only one side could read its trace, the difference would look like a change, so neither side reads traces.
+        // A trace that only one side can read would look like a change, so ignore traces on both sides.
         if settings.iter().flatten().any(StoredSetting::lacks_a_trace) {
             settings = sides.map(|side| side.settings(false));
         }
         unify_axis_spellings(&mut settings);
         let Matching { matched, only_old, only_new } = Matching::new(&settings);
-        let compared = matched.into_iter().map(|pair| Comparison::new(sides, pair, tolerance));
-        let mut compared: Vec<Comparison<'_>> = compared.collect::<Result<_, _>>()?;
-        let seeds = compared.iter().map(|comparison| comparison.seeds);
-        let (Some(fewest_seeds), Some(most_seeds)) = (seeds.clone().min(), seeds.max()) else {
+        let comparisons = matched.into_iter().map(|pair| Comparison::new(sides, pair, tolerance));
+        let mut comparisons: Vec<Comparison<'_>> = comparisons.collect::<Result<_, _>>()?;
+        let seeds = comparisons.iter().map(|comparison| comparison.seeds);
+        let (Some(min_seeds), Some(max_seeds)) = (seeds.clone().min(), seeds.max()) else {
             return Err(no_common_setting_error(&names, &settings));
         };
-        rule::judge(compared.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
+        rule::judge(comparisons.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
 
         let [old, new] = names;
-        let warnings = BTreeSet::from_iter(compared.iter().flat_map(|comparison| comparison.warnings.clone()));
+        let warnings = BTreeSet::from_iter(comparisons.iter().flat_map(|comparison| comparison.warnings.clone()));
         let left_out = only_new.into_iter().map(|name| Omission::new(name, "it is only in new", Excuse::User));
         let mut changes = Changes {
             old,
             new,
             edits: edits::edits(sides),
-            seeds: (fewest_seeds, most_seeds),
+            seeds: (min_seeds, max_seeds),
             tolerance,
             rows: Vec::new(),
             also_changed: Vec::new(),
-            notes: merged_notes(&compared),
+            notes: merged_notes(&comparisons),
             warnings: Vec::from_iter(warnings),
             left_out: left_out.collect(),
-            recounted: compared.iter().any(|comparison| comparison.is_recounted),
+            recounted: comparisons.iter().any(|comparison| comparison.is_recounted),
         };
         if sides[1].has_cases() {
             changes.notes.push(DRILLS_NOTE.into());
         }
 
-        let tests = [0, 1]
-            .map(|client_visible| compared.iter().map(|comparison| comparison.second_tier.tests[client_visible]).sum());
-        for comparison in compared {
-            changes.add_rows(comparison, sides, tests);
+        let test_counts = [0, 1].map(|client_visible| {
+            comparisons.iter().map(|comparison| comparison.second_tier.tests[client_visible]).sum()
+        });
+        for comparison in comparisons {
+            changes.add_rows(comparison, sides, test_counts);
         }
         for name in only_old {
             changes.rows.push(missing_runs_row(name, "missing in new".into()));
@@ -312,24 +319,24 @@ impl Changes {
         Ok(changes)
     }
 
-    /// Adds the rows of one setting. `tests` counts those of the second tier in all settings.
-    fn add_rows(&mut self, mut comparison: Comparison<'_>, sides: [&Side<'_>; 2], tests: [usize; 2]) {
+    /// Adds the rows of one setting. `test_counts` holds the numbers of second-tier tests across all settings.
+    fn add_rows(&mut self, mut comparison: Comparison<'_>, sides: [&Side<'_>; 2], test_counts: [usize; 2]) {
         let name = comparison.name.clone();
-        let number = comparison.settings[1].number;
+        let setting_index = comparison.settings[1].number;
         let with_setting = |row: Change| Change {
             setting: name.clone(),
-            replay: row.worst_seed.map(|seed| sides[1].replay(number, seed)),
+            replay: row.worst_seed.map(|seed| sides[1].replay(setting_index, seed)),
             ..row
         };
 
         comparison.conditions.mark_confounded(&mut comparison.rows);
         if comparison.conditions.differences().is_none() {
-            for measured in &mut comparison.rows {
-                measured.credit_gained_guarantee();
+            for measurement in &mut comparison.rows {
+                measurement.credit_gained_guarantee();
             }
         }
-        let second_tier = comparison.second_tier.rows(tests, &comparison.conditions, &comparison.rows);
-        self.rows.extend(comparison.rows.into_iter().map(|measured| with_setting(measured.row)));
+        let second_tier = comparison.second_tier.rows(test_counts, &comparison.conditions, &comparison.rows);
+        self.rows.extend(comparison.rows.into_iter().map(|measurement| with_setting(measurement.row)));
         for row in second_tier {
             if row.verdict <= ChangeVerdict::Undecided {
                 self.rows.push(with_setting(row));
@@ -349,18 +356,18 @@ fn missing_runs_row(setting: &str, reason: String) -> Change {
 }
 
 fn no_common_setting_error(names: &[String; 2], settings: &[Vec<StoredSetting>; 2]) -> StoredError {
-    let [old, new] = [0, 1].map(|at| match &settings[at][..] {
-        [] => format!("{} has no finished run", names[at]),
-        [only] if only.name.is_empty() => format!("{} has no axes", names[at]),
-        all => format!("{} has {}", names[at], truncated_list(all.iter().map(|setting_pair| &*setting_pair.name), 3)),
+    let [old, new] = [0, 1].map(|side| match &settings[side][..] {
+        [] => format!("{} has no finished run", names[side]),
+        [only] if only.name.is_empty() => format!("{} has no axes", names[side]),
+        several => format!("{} has {}", names[side], truncated_list(several.iter().map(|setting| &*setting.name), 3)),
     });
     Cause::NoCommonSetting { old, new }.at("")
 }
 
-/// Each note once, with the names of its settings unless all have it.
-fn merged_notes(compared: &[Comparison<'_>]) -> Vec<String> {
+/// Deduplicates the notes, and appends the setting names to those that do not apply to all settings.
+fn merged_notes(comparisons: &[Comparison<'_>]) -> Vec<String> {
     let mut notes = Notes::new();
-    for comparison in compared {
+    for comparison in comparisons {
         let mut texts = Vec::new();
         if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
             texts.extend(crate::scenario::peer_timeout::change([old, new]));
@@ -376,7 +383,7 @@ fn merged_notes(compared: &[Comparison<'_>]) -> Vec<String> {
     crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
     let mut merged = Vec::new();
     for (mut text, (_, settings)) in notes {
-        if settings.len() < compared.len() {
+        if settings.len() < comparisons.len() {
             text += &format!(" ({})", truncated_list(settings.iter().map(String::as_str), 4));
         }
         merged.push(text);

@@ -1,4 +1,4 @@
-//! Pairs the runs of a setting, and measures how they differ. An array of two has the old side first.
+//! Pairs the old and new runs of a setting and measures their differences. Two-element arrays are `[old, new]`.
 
 use crate::campaign::aggregate::slice::Slice;
 use crate::campaign::statistics::cell::{Cell, Statistic};
@@ -24,36 +24,36 @@ use crate::measure::share::student_t_critical;
 
 /// A new run is an outlier if it is this many times worse than the worst old run.
 const OUTLIER_FACTOR: f64 = 3.0;
-/// For a transient harm, an outlier must also exceed this share, or the count below. Small amounts vary with the seed.
+/// For a transient harm, an outlier must also exceed this rate, or the count below. Small amounts vary with the seed.
 const OUTLIER_SHARE_MIN: f64 = 0.01;
 const OUTLIER_COUNT_MIN: f64 = 10.0;
-/// Under faults, a few new failures pass if no more than one in this many runs has any.
+/// Under faults, a few new failures are tolerated if at most one in this many runs has any.
 const RUNS_PER_UNLUCKY_RUN: usize = 20;
-/// An operation counts as far slower if it takes this multiple of the old percentile.
+/// An operation counts as much slower if it takes this multiple of the old percentile.
 pub(super) const FAR_SLOWER: f64 = 2.0;
 /// A percentile is compared only if at least this many operations lie beyond it.
 const BEYOND_MIN: f64 = 10.0;
-/// Failures move a percentile once they are this share of the operations beyond it.
+/// Failures shift a percentile once they make up this fraction of the operations beyond it.
 const FAILURES_IN_THE_TAIL: f64 = 0.1;
-/// Recovery is noticed only this often, so smaller differences mean nothing.
+/// Recovery is detected only at this interval, so smaller differences are meaningless.
 pub(super) const RECOVERY_RESOLUTION_MS: f64 = 100.0;
 
-/// The runs of one setting on both sides.
+/// The old and new runs of one setting.
 pub(super) struct Pairs<'a> {
     pub all: [&'a [StoredRun]; 2],
     pub pairs: Vec<[&'a StoredRun; 2]>,
-    /// Whether the length of a run depends on its recovery.
+    /// Whether the runs are drills, whose length depends on their recovery.
     are_drills: bool,
-    /// Whether the sides differ in nothing but their seeds.
+    /// Whether the sides differ only in their seeds.
     pub is_unchanged: bool,
     /// Whether the scenarios of both sides have faults.
     pub have_faults: bool,
-    /// The windows and groups of each side, where its scenario is known.
+    /// The windows and client groups of each side, if its scenario is known.
     pub parts: [Parts; 2],
 }
 
 impl<'a> Pairs<'a> {
-    /// Pairs equal seeds, and the rest in order. Both sides are sorted by seed.
+    /// Pairs runs with equal seeds first, and the rest in order. Both sides must be sorted by seed.
     pub fn new(old: &'a [StoredRun], new: &'a [StoredRun], are_drills: bool) -> Pairs<'a> {
         Pairs {
             all: [old, new],
@@ -65,7 +65,7 @@ impl<'a> Pairs<'a> {
         }
     }
 
-    /// A row with an old and a new value, but without per-pair differences to test.
+    /// Creates a row with an old and a new value, but no per-pair differences to test.
     pub fn values(&self, subject: Subject, measure: &str, unit: &str, [old, new]: [Option<f64>; 2]) -> Measurement {
         let measure = measure.into();
         let unit = unit.into();
@@ -77,7 +77,7 @@ impl<'a> Pairs<'a> {
         }
     }
 
-    /// The cells that the tables of the paired runs have; `None` unless both sides have a number to compare.
+    /// Returns each side's table cell over the paired runs, or `None` unless both have a comparable value.
     pub fn cells(&self, queries: [&Query; 2]) -> Option<[Cell; 2]> {
         let slices = [0, 1].map(|side| {
             let mut slice = Slice::new(queries[side], &self.parts[side], 1);
@@ -86,27 +86,27 @@ impl<'a> Pairs<'a> {
             }
             slice
         });
-        let cells = |medians| {
+        let to_cells = |medians| {
             slices.each_ref().map(|slice| slice.cells(Rule { medians, skips_intervals: true, tail: None })[0])
         };
-        let unforced = cells(false);
-        Some(if unforced[0].statistic == unforced[1].statistic { unforced } else { cells(true) })
+        let default_cells = to_cells(false);
+        Some(if default_cells[0].statistic == default_cells[1].statistic { default_cells } else { to_cells(true) })
             .filter(|both| both.iter().all(|cell| cell.size().is_some()))
     }
 
-    /// The rows that need no histograms.
+    /// Returns the harm and recovery rows, which need no histograms.
     pub fn harms_and_recovery(&self) -> Vec<Measurement> {
         let mut rows: Vec<_> = CheckHarmKind::ALL.into_iter().filter_map(|kind| self.harm(kind)).collect();
 
-        let copies = [
+        let replica_rows = [
             self.never_reached("copies still missing", |run| run.restored_ms),
             self.time_until(Subject::CopiesBack, "all copies back after", |run| run.restored_ms),
         ];
-        let cluster = [
+        let cluster_rows = [
             self.never_reached("not recovered", |run| run.recovered_ms),
             self.time_until(Subject::Recovered, "recovered after", |run| run.recovered_ms),
         ];
-        for (metric, recoveries) in [(Metric::RecoveryTime, copies), (Metric::RecoveredAfter, cluster)] {
+        for (metric, recoveries) in [(Metric::RecoveryTime, replica_rows), (Metric::RecoveredAfter, cluster_rows)] {
             let query = Query { metric, narrow: Default::default() };
             for row in recoveries.into_iter().flatten() {
                 let cells = if row.subject == Subject::Unrepaired { None } else { self.cells([&query; 2]) };
@@ -117,58 +117,62 @@ impl<'a> Pairs<'a> {
     }
 
     fn harm(&self, kind: CheckHarmKind) -> Option<Measurement> {
-        // A share of a whole drill would seem to contradict the shares from its fault on.
+        // A rate over a whole drill would seem to contradict the rates measured from its fault onward.
         let is_count = kind.declaration().among == Among::StoredData || self.are_drills && !kind.is_headline();
 
-        let events_of = |run: &StoredRun| harm_events(run, &[kind], is_count);
-        let (unit, shown): (_, fn(f64) -> String) =
+        let run_events = |run: &StoredRun| harm_events(run, &[kind], is_count);
+        let (unit, format_value): (_, fn(f64) -> String) =
             if is_count { ("count", compact_number) } else { ("fraction", precise_percent) };
         let events = self.paired_events(&[kind], is_count);
-        let is_early =
+        let may_converge =
             kind.declaration().needs_settle && self.all.into_iter().flatten().any(|run| run.may_still_converge);
-        let measure = if is_early { "keys that differ at the end" } else { kind.words() };
-        let mut found = self.counts(self.values(Subject::Harm(kind), measure, unit, [None; 2]), &events, &events_of)?;
-        let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &events_of);
-        if worst > 0.0 {
-            found.worst = Some((seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
+        let measure = if may_converge { "keys that differ at the end" } else { kind.words() };
+        let mut measurement =
+            self.counts(self.values(Subject::Harm(kind), measure, unit, [None; 2]), &events, &run_events)?;
+        let [(worst_old, _), (worst_new, (seed, seed_label))] = self.worst_runs(&events, &run_events);
+        if worst_new > 0.0 {
+            measurement.worst = Some((
+                seed,
+                format!("{seed_label} {seed}: {}, worst old {}", format_value(worst_new), format_value(worst_old)),
+            ));
         }
-        found.has_outlier = self.has_harmed_outlier(kind, is_count);
-        found.has_other_seeds =
+        measurement.has_outlier = self.has_harmed_outlier(kind, is_count);
+        measurement.has_other_seeds =
             self.all[0].len() < self.all[1].len() || self.pairs.iter().any(|[old, new]| old.seed != new.seed);
         // A shorter drill must not look better merely because it had fewer operations to harm.
         let [old, new] = self.all.map(|runs| harmed_share(runs, kind));
-        found.family = Family::from_metric(&kind.declaration().metric);
-        found.has_only_higher_share = !is_count && !has_event_count_risen(events.iter().copied());
-        found.has_no_more_events = !is_count && !is_count_clearly_higher(events.iter().copied());
-        found.is_only_shorter = self.are_drills && new >= old;
-        Some(found)
+        measurement.family = Family::from_metric(&kind.declaration().metric);
+        measurement.has_only_higher_share = !is_count && !has_event_count_risen(events.iter().copied());
+        measurement.has_no_more_events = !is_count && !is_count_clearly_higher(events.iter().copied());
+        measurement.is_only_shorter = self.are_drills && new >= old;
+        Some(measurement)
     }
 
-    /// The events of some harms together, in each pair.
+    /// Returns the combined event counts of the given harms for each pair.
     fn paired_events(&self, kinds: &[CheckHarmKind], is_count: bool) -> Vec<[Events; 2]> {
-        let of_pair = |pair: &[&StoredRun; 2]| match pair.map(|run| harm_events(run, kinds, is_count)) {
+        let pair_events = |pair: &[&StoredRun; 2]| match pair.map(|run| harm_events(run, kinds, is_count)) {
             [Some(old), Some(new)] if self.are_drills => over_the_same_time(kinds[0], *pair).unwrap_or_else(|| {
                 // Use the same denominator on both sides, so that the longer run does not dilute its harms.
                 [old, new].map(|events| Events { operations: old.operations.midpoint(new.operations), ..events })
             }),
             both => both.map(Option::unwrap_or_default),
         };
-        self.pairs.iter().map(of_pair).collect()
+        self.pairs.iter().map(pair_events).collect()
     }
 
-    /// Whether a new run has a harm that no old run has, or far more of it.
+    /// Returns whether a new run has a harm that no old run has, or far more of it.
     fn has_harmed_outlier(&self, kind: CheckHarmKind, is_count: bool) -> bool {
-        // Chance decides whether a later write masks a lost one, so the two are one harm here.
+        // Whether a later write masks a lost one is random, so treat both as one harm.
         let losses = [CheckHarmKind::LostWrites, CheckHarmKind::MaskedWrites];
         let kinds = if losses.contains(&kind) { &losses[..] } else { &[kind] };
-        let events_of = |run: &StoredRun| harm_events(run, kinds, is_count);
+        let run_events = |run: &StoredRun| harm_events(run, kinds, is_count);
         let events = self.paired_events(kinds, is_count);
-        let [(worst_old, _), (worst_new, _)] = self.worst_runs(&events, &events_of);
+        let [(worst_old, _), (worst_new, _)] = self.worst_runs(&events, &run_events);
 
-        // With the same seed on both sides, a harm that is new comes from the change. With others it may be chance.
+        // With equal seeds, a new harm is caused by the change. With different seeds it may be random.
         let mut same_seeds = self.pairs.iter().zip(&events).filter(|([old, new], _)| old.seed == new.seed);
         let is_new = worst_old == 0.0 && same_seeds.any(|(_, [_, new])| new.count > 0);
-        // Any change of the timing decides anew whether a fault catches an operation in flight.
+        // Any timing change affects whether a fault hits an in-flight operation.
         let harmed_runs = self.all[1].iter().filter(|run| is_harmed(run, kind)).count();
         let is_bad_luck = kind == CheckHarmKind::FailedOperations
             && self.have_faults
@@ -192,20 +196,20 @@ impl<'a> Pairs<'a> {
         }
         // For a permanent harm, even one unpaired run counts, unless the sides differ only in their seeds.
         let exceeds =
-            |run: &StoredRun| is_harmed(run, kind) && events_of(run).is_some_and(|events| events.fraction() > limit);
+            |run: &StoredRun| is_harmed(run, kind) && run_events(run).is_some_and(|events| events.fraction() > limit);
         if is_permanent && !self.is_unchanged { self.all[1].iter().any(exceeds) } else { self.exceed_chance(exceeds) }
     }
 
-    /// Fills a row with the events of each pair; `None` if neither side has measured them.
+    /// Fills a row from the event counts of each pair. Returns `None` if neither side measured them.
     fn counts(
         &self,
-        mut found: Measurement,
+        mut measurement: Measurement,
         events: &[[Events; 2]],
-        events_of: &dyn Fn(&StoredRun) -> Option<Events>,
+        run_events: &dyn Fn(&StoredRun) -> Option<Events>,
     ) -> Option<Measurement> {
-        let mut is_measured = self.all.map(|runs| runs.iter().any(|run| events_of(run).is_some()));
+        let mut is_measured = self.all.map(|runs| runs.iter().any(|run| run_events(run).is_some()));
         // If only unpaired runs measured the harm, treat it as rare on both sides rather than as missing on one.
-        if self.pairs.iter().flatten().all(|run| events_of(run).is_none()) {
+        if self.pairs.iter().flatten().all(|run| run_events(run).is_none()) {
             is_measured = [is_measured.contains(&true); 2];
         }
         if is_measured == [false; 2] {
@@ -214,98 +218,100 @@ impl<'a> Pairs<'a> {
 
         let [old_events, new_events] = [0, 1].map(|side| events.iter().map(|pair| pair[side]).collect::<Vec<_>>());
         if is_measured[0] {
-            found.row.old = Some(Events::sum(&old_events).fraction());
-            found.row.old_runs_with = Some(old_events.iter().filter(|run| run.count > 0).count());
+            measurement.row.old = Some(Events::sum(&old_events).fraction());
+            measurement.row.old_runs_with = Some(old_events.iter().filter(|run| run.count > 0).count());
         }
         if is_measured[1] {
-            found.row.new = Some(Events::sum(&new_events).fraction());
-            found.row.new_runs_with = Some(new_events.iter().filter(|run| run.count > 0).count());
+            measurement.row.new = Some(Events::sum(&new_events).fraction());
+            measurement.row.new_runs_with = Some(new_events.iter().filter(|run| run.count > 0).count());
         }
 
         if is_measured == [true; 2] {
-            found.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
+            measurement.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
             let mut harmed =
-                self.all.map(|runs| runs.iter().filter_map(events_of).filter(|events| events.count > 0).count());
+                self.all.map(|runs| runs.iter().filter_map(run_events).filter(|events| events.count > 0).count());
             let mut runs = self.all.map(<[_]>::len);
-            // Some seeds are harmed whatever the change, so those without a partner count only for a harm that is new.
+            // Some seeds are harmed regardless of the change, so unpaired seeds count only for a new harm.
             if harmed[0] > 0 && runs[0] != runs[1] {
-                harmed = [found.row.old_runs_with, found.row.new_runs_with].map(Option::unwrap_or_default);
+                harmed = [measurement.row.old_runs_with, measurement.row.new_runs_with].map(Option::unwrap_or_default);
                 runs = [self.pairs.len(); 2];
             }
             // At equal harm rates, runs with more operations are harmed more often, so skip this test if the new side
             // has over 10 % more operations.
             let [old, new] = [0, 1].map(|side| events.iter().map(|pair| pair[side].operations).sum::<u64>());
             if new <= old + old / 10 {
-                found.harmed_runs_p_value = Some(fisher_p_value(harmed, runs));
+                measurement.harmed_runs_p_value = Some(fisher_p_value(harmed, runs));
             }
         }
-        Some(found)
+        Some(measurement)
     }
 
-    /// The worst fraction on each side, with its seed. Unpaired runs count here, although the paired test ignores them.
+    /// Returns each side's worst rate with its seed. Unlike the paired test, this includes unpaired runs.
     fn worst_runs(
         &self,
         events: &[[Events; 2]],
-        events_of: &dyn Fn(&StoredRun) -> Option<Events>,
+        run_events: &dyn Fn(&StoredRun) -> Option<Events>,
     ) -> [(f64, (u64, &'static str)); 2] {
         [0, 1].map(|side| {
             let paired = self.pairs.iter().zip(events).map(|(pair, events)| (pair[side].seed, events[side].fraction()));
             let paired = BTreeMap::from_iter(paired);
-            let each = self.all[side].iter().map(|run| match paired.get(&run.seed) {
-                Some(share) => (*share, (run.seed, "seed")),
-                None => (events_of(run).unwrap_or_default().fraction(), (run.seed, "unpaired seed")),
+            let rates = self.all[side].iter().map(|run| match paired.get(&run.seed) {
+                Some(rate) => (*rate, (run.seed, "seed")),
+                None => (run_events(run).unwrap_or_default().fraction(), (run.seed, "unpaired seed")),
             });
-            greatest(each).unwrap_or_default()
+            greatest(rates).unwrap_or_default()
         })
     }
 
-    /// A row for the share of runs that ended before the event whose time `time` gives.
+    /// Builds a row for the fraction of runs that ended before the event measured by `time`.
     fn never_reached(&self, measure: &str, time: fn(&StoredRun) -> Option<f64>) -> Option<Measurement> {
-        let events_of = |run: &StoredRun| Some(Events { count: time(run)?.is_infinite().into(), operations: 1 });
-        let events: Vec<_> = self.pairs.iter().map(|pair| pair.map(|run| events_of(run).unwrap_or_default())).collect();
-        let found =
-            self.counts(self.values(Subject::Unrepaired, measure, "fraction", [None; 2]), &events, &events_of)?;
-        let [(old, _), (new, (seed, noun))] = self.worst_runs(&events, &events_of);
+        let run_events = |run: &StoredRun| Some(Events { count: time(run)?.is_infinite().into(), operations: 1 });
+        let events: Vec<_> =
+            self.pairs.iter().map(|pair| pair.map(|run| run_events(run).unwrap_or_default())).collect();
+        let measurement =
+            self.counts(self.values(Subject::Unrepaired, measure, "fraction", [None; 2]), &events, &run_events)?;
+        let [(old, _), (new, (seed, seed_label))] = self.worst_runs(&events, &run_events);
         Some(Measurement {
-            worst: (new > 0.0).then(|| (seed, format!("{noun} {seed}"))),
+            worst: (new > 0.0).then(|| (seed, format!("{seed_label} {seed}"))),
             has_outlier: new > old && self.outlier(time, f64::MAX).is_some(),
-            ..found
+            ..measurement
         })
     }
 
-    /// The mean of a time, over the pairs in which both runs reached it.
+    /// Builds a row for the mean of a duration, over the pairs in which it ended in both runs.
     fn time_until(&self, subject: Subject, measure: &str, time: fn(&StoredRun) -> Option<f64>) -> Option<Measurement> {
-        let reached = |run: &StoredRun| time(run).filter(|ms| ms.is_finite());
-        let mut found = self.means(subject, measure, "ms", &self.each(reached))?;
-        found.resolution = RECOVERY_RESOLUTION_MS;
+        let finite_time = |run: &StoredRun| time(run).filter(|ms| ms.is_finite());
+        let mut measurement = self.means(subject, measure, "ms", &self.each(finite_time))?;
+        measurement.resolution = RECOVERY_RESOLUTION_MS;
 
-        found.has_unfinished =
+        measurement.has_unfinished =
             [0, 1].map(|side| self.pairs.iter().any(|pair| time(pair[side]).is_some_and(f64::is_infinite)));
 
         let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
-        let outlier = self.outlier(reached, OUTLIER_FACTOR * longest_old);
-        found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration_ms(ms), duration_ms(longest_old)));
-        // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
-        let has_enough_seeds = found.row.seeds >= SEEDS_MIN.min(self.pairs.len());
-        if found.has_outlier || has_enough_seeds { Some(found) } else { None }
+        let outlier = self.outlier(finite_time, OUTLIER_FACTOR * longest_old);
+        measurement.add_outlier(outlier, |ms| format!("{}, worst old {}", duration_ms(ms), duration_ms(longest_old)));
+        // If few runs have a fault or recover, more seeds are unlikely to give this row a verdict.
+        let has_enough_seeds = measurement.row.seeds >= SEEDS_MIN.min(self.pairs.len());
+        if measurement.has_outlier || has_enough_seeds { Some(measurement) } else { None }
     }
 
-    /// A row for successful operations per second. Closed-loop clients send less to a slower cluster, which latencies
-    /// do not show.
+    /// Builds a row for successful operations per second. Closed-loop clients send less to a slower cluster, which
+    /// latencies do not show.
     pub fn throughput(&self) -> Option<Measurement> {
-        let mut found = self.means(Subject::Throughput, "throughput", "per_s", &self.each(|run| run.throughput))?;
-        for difference in &mut found.differences {
+        let mut measurement =
+            self.means(Subject::Throughput, "throughput", "per_s", &self.each(|run| run.throughput))?;
+        for difference in &mut measurement.differences {
             *difference = -*difference;
         }
         let negated = |run: &StoredRun| Some(-run.throughput?);
-        found.worst = self.greatest_new(negated).map(|(_, seed)| (seed, format!("seed {seed}")));
-        let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
-        found.family = Family::from_metric(&Metric::Throughput(MetricOp::Ops));
-        let outlier = self.outlier(negated, -least_old / OUTLIER_FACTOR);
-        found.add_outlier(outlier, |rate| {
-            format!("{}/s, worst old {}/s", compact_number(-rate), compact_number(least_old))
+        measurement.worst = self.greatest_new(negated).map(|(_, seed)| (seed, format!("seed {seed}")));
+        let min_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
+        measurement.family = Family::from_metric(&Metric::Throughput(MetricOp::Ops));
+        let outlier = self.outlier(negated, -min_old / OUTLIER_FACTOR);
+        measurement.add_outlier(outlier, |rate| {
+            format!("{}/s, worst old {}/s", compact_number(-rate), compact_number(min_old))
         });
-        Some(found)
+        Some(measurement)
     }
 
     fn means(&self, subject: Subject, measure: &str, unit: &str, pairs: &[(u64, [f64; 2])]) -> Option<Measurement> {
@@ -317,113 +323,114 @@ impl<'a> Pairs<'a> {
         Some(self.values(subject, measure, unit, means).with(pairs))
     }
 
-    /// The latencies of an operation of [`OPS`] in all pairs; `None` for a side that has not stored them.
+    /// Pools the latencies of one of [`OPS`] over all pairs. A side that did not store them is `None`.
     pub fn pooled(&self, op: usize) -> [Option<Pool>; 2] {
         [0, 1].map(|side| {
-            self.pairs.iter().try_fold(Pool::default(), |mut all, pair| {
+            self.pairs.iter().try_fold(Pool::default(), |mut pool, pair| {
                 let latencies = &pair[side].latencies.as_ref()?[op];
-                all.ok.add(&latencies.ok);
-                Some(Pool { failed: all.failed + latencies.failed, ..all })
+                pool.ok.add(&latencies.ok);
+                Some(Pool { failed: pool.failed + latencies.failed, ..pool })
             })
         })
     }
 
-    /// The rows of all percentiles that have enough operations.
+    /// Returns a row for each percentile that has enough operations.
     pub fn latencies(&self) -> Vec<Measurement> {
-        let of_op = |op| match self.pooled(op) {
+        let op_rows = |op| match self.pooled(op) {
             [Some(old), Some(new)] => QUANTILES.map(|q| self.latency(op, q, [&old, &new])).into(),
             _ => Vec::new(),
         };
-        (0..OPS.len()).flat_map(of_op).flatten().collect()
+        (0..OPS.len()).flat_map(op_rows).flatten().collect()
     }
 
-    /// The row for one percentile. A single run has too few operations for its own percentile, so the test compares
-    /// each run's share of slow operations. Where failures move the percentile, they count among those, as in tables.
+    /// Builds the row for one percentile. A single run has too few operations for its own percentile, so the test
+    /// compares each run's fraction of slow operations. As in tables, failures count as slow if they shift the
+    /// percentile.
     pub fn latency(&self, op: usize, q: f64, pools: [&Pool; 2]) -> Option<Measurement> {
         let failed = pools.map(|pool| pool.failed as f64 / (pool.ok.count + pool.failed).max(1) as f64);
-        let is_reached = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= BEYOND_MIN);
+        let failures_reach = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= BEYOND_MIN);
         let counts_failures = (0..2)
             .any(|side| failed[side] > FAILURES_IN_THE_TAIL * (1.0 - q) && pools[side].failed as f64 >= BEYOND_MIN);
         let ranked = pools.map(|pool| Pool { failed: if counts_failures { pool.failed } else { 0 }, ..pool.clone() });
         let [old, new] = [0, 1].map(|side| {
             let Pool { ok, failed } = &ranked[side];
-            let of_successes = match quantile_ms(ok, q) {
+            let success_ms = match quantile_ms(ok, q) {
                 Some(ms) => ms,
-                None if is_reached[side] => f64::INFINITY,
+                None if failures_reach[side] => f64::INFINITY,
                 None => return None,
             };
-            Some(RankedLatencies { ok, failed: *failed }.quantile(q).map_or(of_successes, |ns| ns as f64 / 1e6))
+            Some(RankedLatencies { ok, failed: *failed }.quantile(q).map_or(success_ms, |ns| ns as f64 / 1e6))
         });
         let values = [old?, new?];
-        // The successes of a side whose percentile failures reach say nothing of where that lies.
-        let middle = match is_reached {
+        // If failures reach a side's percentile, its successes say nothing about where that percentile lies.
+        let threshold_ms = match failures_reach {
             [true, false] => values[1],
             [false, true] => values[0],
             _ => values.into_iter().filter(|ms| ms.is_finite()).reduce(|old, new| sqrt(old * new))?,
         };
-        // Rare storms of failures scatter widely, and slower successes show them with fewer seeds.
-        let tests_successes = is_reached == [true; 2] && values[1].is_finite() && values[1] > values[0];
-        let slow = SlowOperations { op, above_ms: middle, includes_failed: counts_failures && !tests_successes };
+        // Rare failure storms have high variance, and slower successes reveal them with fewer seeds.
+        let tests_successes = failures_reach == [true; 2] && values[1].is_finite() && values[1] > values[0];
+        let slow = SlowOperations { op, above_ms: threshold_ms, includes_failed: counts_failures && !tests_successes };
 
-        let shares = self.each(|run| slow.count_in(run).map(Events::fraction));
-        let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&shares);
+        let slow_fractions = self.each(|run| slow.count_in(run).map(Events::fraction));
+        let mut measurement =
+            self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&slow_fractions);
         let counts = self.pairs.iter().map(|pair| pair.map(|run| slow.count_in(run).unwrap_or_default()));
-        found.has_no_more_events = !is_count_clearly_higher(counts.clone());
-        found.has_only_higher_share = !has_event_count_risen(counts);
+        measurement.has_no_more_events = !is_count_clearly_higher(counts.clone());
+        measurement.has_only_higher_share = !has_event_count_risen(counts);
         if counts_failures {
-            found.cells = Some([0, 1].map(|side| {
-                if is_reached[side] {
+            measurement.cells = Some([0, 1].map(|side| {
+                if failures_reach[side] {
                     Cell::failing(failed[side])
                 } else {
                     Cell { failed: failed[side], ..Cell::new((values[side], None), Statistic::Pooled) }
                 }
             }));
         }
-        self.add_slow_outlier(&mut found, SlowOperations { above_ms: FAR_SLOWER * values[0], ..slow }, q);
+        self.add_slow_outlier(&mut measurement, SlowOperations { above_ms: FAR_SLOWER * values[0], ..slow }, q);
 
         Some(Measurement {
             family: Family::from_metric(&OPS[op].latency_metric(Stat::P50)),
             percentile: Some((q, ranked[1].clone())),
-            ..found
+            ..measurement
         })
     }
 
-    /// Notes a new run that has far more of the `slow` operations than any old run, and than lie above the quantile `q`.
-    fn add_slow_outlier(&self, found: &mut Measurement, slow: SlowOperations, q: f64) {
-        let most_old =
-            self.all[0].iter().filter_map(|run| slow.count_in(run)).map(Events::fraction).fold(0.0, f64::max);
-        let limit = OUTLIER_FACTOR * most_old.max(1.0 - q);
+    /// Records an outlier if a new run's fraction of `slow` operations far exceeds `1 - q` and any old run's.
+    fn add_slow_outlier(&self, measurement: &mut Measurement, slow: SlowOperations, q: f64) {
+        let max_old = self.all[0].iter().filter_map(|run| slow.count_in(run)).map(Events::fraction).fold(0.0, f64::max);
+        let limit = OUTLIER_FACTOR * max_old.max(1.0 - q);
         let outlier = self.outlier(|run| slow.share_if_many(run), limit);
-        found.add_outlier(outlier, |most| {
+        measurement.add_outlier(outlier, |max_new| {
             format!(
                 "{} over {}, worst old {}",
-                precise_percent(most),
+                precise_percent(max_new),
                 duration_ms(slow.above_ms),
-                precise_percent(most_old)
+                precise_percent(max_old)
             )
         });
     }
 
-    /// The pairs in which both runs have a value, with the new seed.
+    /// Returns the new seed and both values of each pair in which both runs have a value.
     fn each(&self, value: impl Fn(&StoredRun) -> Option<f64>) -> Vec<(u64, [f64; 2])> {
         self.pairs.iter().filter_map(|[old, new]| Some((new.seed, [value(old)?, value(new)?]))).collect()
     }
 
-    /// The value and seed of the worst new run, if new runs exceed `limit`. More runs tend to have a worse maximum, so
-    /// unpaired runs count only if more of them exceed the limit than chance explains.
+    /// Returns the value and seed of the worst new run, if new runs exceed `limit`. More runs tend to have a worse
+    /// maximum, so unpaired runs count only if significantly many exceed the limit.
     fn outlier(&self, value: impl Fn(&StoredRun) -> Option<f64>, limit: f64) -> Option<(f64, u64)> {
         let exceeds = |run: &StoredRun| value(run).is_some_and(|value| value > limit);
-        let is_in_a_pair = self.pairs.iter().any(|[_, new]| exceeds(new));
-        if is_in_a_pair || self.exceed_chance(exceeds) { self.greatest_new(&value) } else { None }
+        let is_paired = self.pairs.iter().any(|[_, new]| exceeds(new));
+        if is_paired || self.exceed_chance(exceeds) { self.greatest_new(&value) } else { None }
     }
 
-    /// Whether more new runs satisfy `has_it` than chance explains, given that no old run does.
-    fn exceed_chance(&self, has_it: impl Fn(&StoredRun) -> bool) -> bool {
-        let count = self.all[1].iter().filter(|run| has_it(run)).count();
+    /// Returns whether significantly many new runs satisfy `predicate`, assuming that no old run does.
+    fn exceed_chance(&self, predicate: impl Fn(&StoredRun) -> bool) -> bool {
+        let count = self.all[1].iter().filter(|run| predicate(run)).count();
         count > 0 && fisher_p_value([0, count], self.all.map(<[_]>::len)) < TAIL
     }
 
-    /// The greatest value of any new run, with its seed.
+    /// Returns the maximum value among the new runs, with its seed.
     fn greatest_new(&self, value: impl Fn(&StoredRun) -> Option<f64>) -> Option<(f64, u64)> {
         greatest(self.all[1].iter().filter_map(|run| Some((value(run)?, run.seed))))
     }
@@ -438,16 +445,16 @@ impl Measurement {
         self
     }
 
-    fn add_outlier(&mut self, run: Option<(f64, u64)>, shown: impl Fn(f64) -> String) {
-        if let Some((value, seed)) = run {
+    fn add_outlier(&mut self, outlier: Option<(f64, u64)>, describe: impl Fn(f64) -> String) {
+        if let Some((value, seed)) = outlier {
             self.has_outlier = true;
             self.worst = Some((seed, format!("seed {seed}")));
-            self.outlier_numbers = Some(shown(value));
+            self.outlier_numbers = Some(describe(value));
         }
     }
 }
 
-/// The events of some harms that befall the same operations. With `is_count`, their fraction is their number.
+/// Sums the events of harms that affect the same operations. With `is_count`, the denominator is 1.
 fn harm_events(run: &StoredRun, kinds: &[CheckHarmKind], is_count: bool) -> Option<Events> {
     let stored = kinds.iter().filter_map(|kind| run.harms.get(kind));
     let operations = stored.clone().map(|events| events.operations).max()?;
@@ -455,14 +462,14 @@ fn harm_events(run: &StoredRun, kinds: &[CheckHarmKind], is_count: bool) -> Opti
     Some(Events { count, operations: if is_count { 1 } else { operations } })
 }
 
-/// Whether a greater share of events in the new runs means more events: the runs have no fewer operations, or the
-/// count has clearly risen.
+/// Returns whether a higher rate in the new runs implies more events: either they have no fewer operations, or the
+/// count rose significantly.
 fn has_event_count_risen(pairs: impl Iterator<Item = [Events; 2]> + Clone) -> bool {
     let [old, new] = [0, 1].map(|side| pairs.clone().map(|pair| pair[side].operations).sum::<u64>());
     new >= old || is_count_clearly_higher(pairs)
 }
 
-/// Whether the new runs have significantly more events per run.
+/// Returns whether the new runs have significantly more events per run.
 fn is_count_clearly_higher(pairs: impl Iterator<Item = [Events; 2]>) -> bool {
     let differences: Vec<_> = pairs.map(|[old, new]| new.count as f64 - old.count as f64).collect();
     if differences.len() < 2 {
@@ -476,20 +483,20 @@ pub(super) fn percentile_name(op: usize, q: f64) -> String {
     format!("{} P{}", OPS[op].as_str(), (1e3 * q).round() / 10.0)
 }
 
-/// A quantile in milliseconds; `None` if too few operations lie beyond it.
-pub(super) fn quantile_ms(all: &SparseHistogram, q: f64) -> Option<f64> {
-    if all.count as f64 * (1.0 - q) >= BEYOND_MIN { Some(all.quantile(q) as f64 / 1e6) } else { None }
+/// Returns a quantile in milliseconds, or `None` if too few operations lie beyond it.
+pub(super) fn quantile_ms(histogram: &SparseHistogram, q: f64) -> Option<f64> {
+    if histogram.count as f64 * (1.0 - q) >= BEYOND_MIN { Some(histogram.quantile(q) as f64 / 1e6) } else { None }
 }
 
-/// The item with the greatest value, or the first such item if there is a tie.
-fn greatest<T>(all: impl Iterator<Item = (f64, T)>) -> Option<(f64, T)> {
-    all.reduce(|most, next| if next.0 > most.0 { next } else { most })
+/// Returns the item with the greatest value, or the first one on a tie.
+fn greatest<T>(items: impl Iterator<Item = (f64, T)>) -> Option<(f64, T)> {
+    items.reduce(|max, next| if next.0 > max.0 { next } else { max })
 }
 
-/// Which operations of a run count as slow.
+/// Defines which operations of a run count as slow.
 #[derive(Clone, Copy)]
 struct SlowOperations {
-    /// An index in [`OPS`].
+    /// An index into [`OPS`].
     op: usize,
     above_ms: f64,
     includes_failed: bool,
@@ -498,12 +505,12 @@ struct SlowOperations {
 impl SlowOperations {
     fn count_in(self, run: &StoredRun) -> Option<Events> {
         let pool = &run.latencies.as_ref()?[self.op];
-        let times = RankedLatencies { ok: &pool.ok, failed: if self.includes_failed { pool.failed } else { 0 } };
-        if times.total_count() == 0 {
+        let latencies = RankedLatencies { ok: &pool.ok, failed: if self.includes_failed { pool.failed } else { 0 } };
+        if latencies.total_count() == 0 {
             return None;
         }
         let from_ns = ((1e6 * self.above_ms).round() as u64).saturating_add(1);
-        Some(Events { count: times.count_at_least(from_ns, false), operations: times.total_count() })
+        Some(Events { count: latencies.count_at_least(from_ns, false), operations: latencies.total_count() })
     }
 
     fn share_if_many(self, run: &StoredRun) -> Option<f64> {
@@ -512,7 +519,7 @@ impl SlowOperations {
     }
 }
 
-/// The runs of one side, beginning with those whose seed the other side has too.
+/// Returns `runs`, starting with those whose seed also occurs in `others`.
 fn shared_seeds_first<'a>(runs: &'a [StoredRun], others: &[StoredRun]) -> impl Iterator<Item = &'a StoredRun> {
     let (shared, rest): (Vec<_>, Vec<_>) =
         runs.iter().partition(|run| others.binary_search_by_key(&run.seed, |other| other.seed).is_ok());

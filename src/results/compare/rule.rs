@@ -1,5 +1,5 @@
-//! The rule of a comparison: a paired t-test for each row, with Bonferroni's correction over the table.
-//! `docs/methods/compare.md` has its error rates.
+//! Assigns verdicts with a paired t-test per row and a Bonferroni correction over the whole table.
+//! See `docs/methods/compare.md` for the error rates.
 
 use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, Worse};
 use super::family::Family;
@@ -13,23 +13,23 @@ use crate::measure::humanize::{pluralize, precise_percent, with_unit};
 use crate::measure::metrics::Unit;
 use crate::measure::share::student_t_critical;
 
-/// What a row measures.
+/// The quantity that a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum Subject {
     Harm(CheckHarmKind),
-    /// The share of runs that ended before the cluster had recovered, or before all copies were back.
+    /// The fraction of runs that ended before the cluster recovered, or before all replicas were restored.
     Unrepaired,
     CopiesBack,
     Recovered,
     Throughput,
     #[default]
     Latency,
-    /// A guarantee that has no harm in the table.
+    /// A guarantee without a corresponding harm row.
     Guarantee,
 }
 
 impl Subject {
-    /// Whether the row describes the end of a run, and so depends on how long the run settles.
+    /// Returns whether the row describes the end of a run, and so depends on the length of `settle`.
     pub fn needs_settle(self) -> bool {
         self == Subject::Unrepaired || matches!(self, Subject::Harm(kind) if kind.declaration().needs_settle)
     }
@@ -39,54 +39,54 @@ impl Subject {
 #[derive(Default)]
 pub(super) struct Measurement {
     pub subject: Subject,
-    /// The family of metrics that this row represents.
+    /// The metric family that this row represents.
     pub family: Family,
     pub row: Change,
-    /// By how much the new run is worse than the old, for each pair.
+    /// For each pair, how much worse the new run is than the old.
     pub differences: Vec<f64>,
     /// The values must differ by more than this to be worse or better.
     pub resolution: f64,
-    /// For a time: whether it never ended in some old run, and in some new run. The test leaves those pairs out.
+    /// For a duration, whether it never ended in some run of each side. The test omits those pairs.
     pub has_unfinished: [bool; 2],
     pub has_same_events: bool,
     /// The seed of the worst new run, and a description of that run.
     pub worst: Option<(u64, String)>,
     pub has_outlier: bool,
-    /// For a harm: whether the new side has seeds that the old one lacks.
+    /// For a harm, whether the new side has seeds that the old one lacks.
     pub has_other_seeds: bool,
-    /// What makes the worst run an outlier, where the values of the row do not show it.
+    /// The values that make the worst run an outlier, if the row does not show them.
     pub outlier_numbers: Option<String>,
-    /// For a harm: the probability that chance alone puts at least this many of the harmed runs on the new side.
+    /// For a harm, the probability that at least this many harmed runs fall on the new side by chance.
     pub harmed_runs_p_value: Option<f64>,
-    /// Whether a lower count of a drill comes from its shorter runs alone.
+    /// Whether a drill's lower count is due only to its shorter runs.
     pub is_only_shorter: bool,
-    /// Whether the number of harmed or slow operations has not clearly risen, even if their share has.
+    /// Whether the new runs have fewer operations and not significantly more harmed or slow ones, whatever the rate.
     pub has_only_higher_share: bool,
-    /// For a rate of harmed or slow operations: whether their count per run has not clearly risen.
+    /// For a rate of harmed or slow operations, whether their count per run has not risen significantly.
     pub has_no_more_events: bool,
-    /// For a harm: whether the change rules it out.
+    /// For a harm, whether the change rules it out.
     pub gains_guarantee: bool,
-    /// For a percentile: its quantile, such as 0.99, and the new latencies.
+    /// For a percentile, its quantile (such as 0.99) and the new latencies.
     pub percentile: Option<(f64, Pool)>,
-    /// What tables show, if that may not be the values of `row`.
+    /// The table cells to display, if they may differ from the values in `row`.
     pub cells: Option<[Cell; 2]>,
 }
 
-/// Gives the rows of a whole table their verdicts.
+/// Assigns a verdict to every row of a table.
 pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
-    let tail = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
-    for measured in table {
-        (measured.row.verdict, measured.row.reason) = measured.verdict(tail, tolerance);
-        measured.row.is_permanent_harm =
-            matches!(measured.subject, Subject::Harm(kind) if kind.declaration().is_permanent);
-        measured.show_unfinished();
-        if let Some(cells) = measured.cells {
-            measured.row.show(cells);
+    let alpha = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
+    for measurement in table {
+        (measurement.row.verdict, measurement.row.reason) = measurement.verdict(alpha, tolerance);
+        measurement.row.is_permanent_harm =
+            matches!(measurement.subject, Subject::Harm(kind) if kind.declaration().is_permanent);
+        measurement.show_unfinished();
+        if let Some(cells) = measurement.cells {
+            measurement.row.show(cells);
         }
     }
 }
 
-/// The size of a change, as the words after "worse" or "better": `by 99%`.
+/// Formats a relative change to follow "worse" or "better", such as `by 99%`.
 pub(super) fn by_share(old: f64, new: f64) -> String {
     if new >= 10.0 * old {
         return format!(
@@ -100,7 +100,7 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
     format!("by {percent:.digits$}%")
 }
 
-/// The values of the cells, if they have moved in the same direction as the `means` of the runs.
+/// Returns the values of `cells` if they changed in the same direction as the per-run `means`.
 pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64; 2]> {
     let [old, new] = cells.map(|cell| cell.size().filter(|size| size.is_finite()));
     let values = [old?, new?];
@@ -110,8 +110,8 @@ pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64;
     Some(values)
 }
 
-/// The values of which a reason gives the change, with the words that it then needs. The `means` of the runs were tested,
-/// and the cells stand for them only if they show at least half of their change.
+/// Returns the values whose change a reason reports, and a qualifier to append. The test used the per-run `means`, so
+/// the cells replace them only if they show at least half of that change.
 pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
     let Some(cells) = cells else { return (means, "") };
     let change = |[old, new]: [f64; 2]| if old == new { 0.0 } else { (new - old).abs() / (new + old) };
@@ -135,7 +135,7 @@ impl Measurement {
         }
     }
 
-    /// The mean of only the runs that ended would make "never" look fast.
+    /// Shows a side with unfinished durations as infinite, since the mean of only the finished ones would look fast.
     fn show_unfinished(&mut self) {
         let row = &mut self.row;
         for (value, has_unfinished) in [&mut row.old, &mut row.new].into_iter().zip(self.has_unfinished) {
@@ -146,7 +146,7 @@ impl Measurement {
         }
     }
 
-    fn verdict(&mut self, tail: f64, tolerance: f64) -> (ChangeVerdict, String) {
+    fn verdict(&mut self, alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
         if self.row.lost_guarantee.is_some() {
             self.row.worst_seed = self.worst.as_ref().map(|(seed, _)| *seed);
             return (Worse, "a guarantee is lost".into());
@@ -163,29 +163,29 @@ impl Measurement {
             (Some(old), Some(new)) if self.differences.is_empty() => {
                 (if new > old * (1.0 + tolerance) { Undecided } else { NoChangeSeen }, "no histograms to test".into())
             }
-            (Some(old), Some(new)) => self.test([old, new], tail, tolerance),
+            (Some(old), Some(new)) => self.test([old, new], alpha, tolerance),
         }
     }
 
-    fn test(&mut self, [old, new]: [f64; 2], tail: f64, tolerance: f64) -> (ChangeVerdict, String) {
+    fn test(&mut self, [old, new]: [f64; 2], alpha: f64, tolerance: f64) -> (ChangeVerdict, String) {
         let (mean, error) = mean_and_error(&self.differences);
         let degrees_of_freedom = self.differences.len() - 1;
-        let critical = student_t_critical(tail, degrees_of_freedom);
+        let critical = student_t_critical(alpha, degrees_of_freedom);
         let margin = critical * error;
         self.row.t = if error > 0.0 { Some(mean / error) } else { None };
         self.row.t_critical = Some(critical);
 
         let mut trend = self.trend_of_values([old, new], tolerance);
-        let failing = self.cells.filter(|cells| cells.iter().any(|cell| cell.failures().is_some()));
-        if let Some(cells) = failing {
+        let failing_cells = self.cells.filter(|cells| cells.iter().any(|cell| cell.failures().is_some()));
+        if let Some(cells) = failing_cells {
             self.rank_failures_last(&mut trend, cells, [old, new], mean, tolerance);
         }
 
-        if trend.is_worse && (mean > margin || self.harms_more_runs(tail)) {
+        if trend.is_worse && (mean > margin || self.harms_more_runs(alpha)) {
             self.row.reason_is_size = trend.is_relative;
             return (Worse, self.reason_for_worse(trend));
         }
-        // A percentile at the edge of a slow mode doubles by chance.
+        // A percentile at the edge of a slow mode can double by chance.
         let has_doubled = self.percentile.is_some()
             && new > FAR_SLOWER * old
             && mean > student_t_critical(TAIL, degrees_of_freedom) * error;
@@ -202,7 +202,7 @@ impl Measurement {
             self.row.reason_is_size = trend.is_relative;
             return (Better, trend.size.unwrap_or_default());
         }
-        if failing.is_some() {
+        if failing_cells.is_some() {
             return (NoChangeSeen, String::new());
         }
         (NoChangeSeen, self.bound_on_growth(old, trend.baseline, margin))
@@ -212,8 +212,8 @@ impl Measurement {
         value > other * (1.0 + tolerance) && value - other > self.resolution
     }
 
-    fn harms_more_runs(&self, tail: f64) -> bool {
-        self.harmed_runs_p_value.is_some_and(|chance| chance < tail)
+    fn harms_more_runs(&self, alpha: f64) -> bool {
+        self.harmed_runs_p_value.is_some_and(|p_value| p_value < alpha)
     }
 
     fn trend_of_values(&self, [old, new]: [f64; 2], tolerance: f64) -> Trend {
@@ -233,20 +233,20 @@ impl Measurement {
         trend
     }
 
-    /// A percentile that failures reach is never better, however fast the successes are.
+    /// Adjusts `trend` so that a percentile that failures reach is never better, however fast the successes are.
     fn rank_failures_last(&self, trend: &mut Trend, cells: [Cell; 2], [old, new]: [f64; 2], mean: f64, tolerance: f64) {
         let [before, after] = cells;
-        let is_reached = after.failures().is_some();
-        let fail_more = self.exceeds(after.failed, before.failed, tolerance);
-        let fail_less = self.exceeds(before.failed, after.failed, tolerance);
-        trend.is_worse |= is_reached && fail_more;
-        trend.is_better = !is_reached && (trend.is_better || fail_less);
+        let failures_reach = after.failures().is_some();
+        let has_more_failures = self.exceeds(after.failed, before.failed, tolerance);
+        let has_fewer_failures = self.exceeds(before.failed, after.failed, tolerance);
+        trend.is_worse |= failures_reach && has_more_failures;
+        trend.is_better = !failures_reach && (trend.is_better || has_fewer_failures);
 
-        let words = if is_reached && before.failures().is_some() && new.is_finite() && new > old {
+        let description = if failures_reach && before.failures().is_some() && new.is_finite() && new > old {
             format!("successes took {}, and now {}", with_unit(old, Unit::Ms), with_unit(new, Unit::Ms))
-        } else if is_reached && fail_more && mean > 0.0 {
+        } else if failures_reach && has_more_failures && mean > 0.0 {
             "failures reach it".into()
-        } else if !is_reached && fail_less && mean <= 0.0 {
+        } else if !failures_reach && has_fewer_failures && mean <= 0.0 {
             "failures no longer reach it".into()
         } else {
             format!(
@@ -256,11 +256,11 @@ impl Measurement {
             )
         };
         trend.is_relative = false;
-        trend.size = Some(words.clone());
-        trend.signed_size = Some(words);
+        trend.size = Some(description.clone());
+        trend.signed_size = Some(description);
     }
 
-    /// Puts the worst seed into the row, and returns the description of its run.
+    /// Stores the worst seed in the row, and returns the description of its run.
     fn take_worst_run(&mut self) -> Option<String> {
         let (seed, text) = self.worst.take().unzip();
         self.row.worst_seed = seed;
@@ -286,13 +286,13 @@ impl Measurement {
         parts.join(", ")
     }
 
-    /// The upper confidence limit of a percentile's growth; empty for other rows.
+    /// Records and formats the upper confidence limit of a percentile's growth. Empty for other rows.
     fn bound_on_growth(&mut self, old: f64, baseline: f64, margin: f64) -> String {
         let Some((q, Pool { ok, failed })) = &self.percentile else { return String::new() };
-        let times = RankedLatencies { ok, failed: *failed };
+        let latencies = RankedLatencies { ok, failed: *failed };
         if q + margin < 1.0
             && old > 0.0
-            && let Some(ns) = times.quantile(q + margin)
+            && let Some(ns) = latencies.quantile(q + margin)
         {
             let bound = ns as f64 / 1e6;
             self.row.at_most = Some(bound / old - 1.0);
@@ -302,17 +302,17 @@ impl Measurement {
     }
 }
 
-/// What the two values of a row suggest before any test.
+/// The direction and size of a row's change, before any significance test.
 struct Trend {
     is_worse: bool,
     is_better: bool,
     /// The old value that the sizes refer to.
     baseline: f64,
-    /// Such as `by 12%`.
+    /// The unsigned change, such as `by 12%`.
     size: Option<String>,
-    /// Whether `size` is a relative change, and not a sentence about failures.
+    /// Whether `size` is a relative change rather than a sentence about failures.
     is_relative: bool,
-    /// Such as `+12.0%`.
+    /// The signed change, such as `+12.0%`.
     signed_size: Option<String>,
 }
 

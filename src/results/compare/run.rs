@@ -1,4 +1,4 @@
-//! The numbers of a stored run that are compared.
+//! Extracts the compared values from a stored run.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -20,46 +20,47 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat};
 pub(super) const OPS: [OpClass; 3] =
     [OpClass::Single(MetricOp::Get), OpClass::Single(MetricOp::Put), OpClass::MultiGet];
 
-/// One run, or the part of it that one group of clients saw.
+/// One run, or the part of it observed by one client group.
 #[derive(Clone, Default)]
 pub(super) struct StoredRun {
     pub seed: u64,
     pub digest: String,
-    /// The measured harms. A harm without a share is given 1 operation, so that its fraction is its count per run.
+    /// The measured harms. A harm without a rate has a denominator of 1, so that its fraction is its count per run.
     pub harms: BTreeMap<CheckHarmKind, Events>,
     /// `lost.stranded`, if the run has that metric.
     pub stranded: Option<u64>,
-    /// The properties that its counts refute.
+    /// The properties that the run's counts refute.
     pub violated: Vec<Property>,
-    /// Whether the keys that differ at the end are not known to stay different.
+    /// Whether the keys that differ at the end might still converge.
     pub may_still_converge: bool,
     /// `recovered.after`, which is infinite if the cluster did not recover.
     pub recovered_ms: Option<f64>,
-    /// `recovery.time`, which is infinite if some copies never came back.
+    /// `recovery.time`, which is infinite if some replicas were never restored.
     pub restored_ms: Option<f64>,
     /// Successful operations per second.
     pub throughput: Option<f64>,
-    /// The latencies and the failures of each of [`OPS`]; `None` if no histograms were stored.
+    /// The latencies and failures for each of [`OPS`]; `None` if no histograms were stored.
     pub latencies: Option<[Pool; 3]>,
-    /// For a drill with a fault: its timeline, and the number of real operations that each simulated one stands for.
+    /// For a drill with a fault, its timeline and the number of real operations per simulated one.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
-    /// For the second tier: all metrics.
+    /// All metrics, for the second tier.
     pub numbers: Numbers,
-    /// What cells are made from.
+    /// The raw data from which table cells are computed.
     pub record: Rc<(Row, Distributions)>,
 }
 
 impl StoredRun {
-    /// A run of which only the metrics are known.
-    pub fn from_metrics(seed: u64, digest: &str, number: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
-        // Keys that may yet be repaired are no harm, but more of them after the same time are still worse.
-        let differing = number(&Metric::DivergentKeysEnd);
-        let compared =
-            |metric: &Metric| if *metric == Metric::DivergentKeysLasting { differing } else { number(metric) };
+    /// Creates a run from its metrics alone.
+    pub fn from_metrics(seed: u64, digest: &str, metric_value: &dyn Fn(&Metric) -> Option<f64>) -> StoredRun {
+        // Keys that may still be repaired are not a harm, but more of them after the same time are still worse.
+        let divergent_keys = metric_value(&Metric::DivergentKeysEnd);
+        let compared_value = |metric: &Metric| {
+            if *metric == Metric::DivergentKeysLasting { divergent_keys } else { metric_value(metric) }
+        };
         let mut harms = BTreeMap::new();
         for kind in CheckHarmKind::ALL {
-            let Some(mut events) = kind.events(&compared) else { continue };
+            let Some(mut events) = kind.events(&compared_value) else { continue };
             if kind.declaration().among == Among::StoredData {
                 events.operations = 1;
             }
@@ -72,20 +73,20 @@ impl StoredRun {
             seed,
             digest: digest.into(),
             harms,
-            stranded: number(&Metric::LostStranded).map(|count| count as u64),
+            stranded: metric_value(&Metric::LostStranded).map(|count| count as u64),
             violated: evidence()
-                .filter(|(_, metric)| number(metric) > Some(0.0))
+                .filter(|(_, metric)| metric_value(metric) > Some(0.0))
                 .map(|(property, _)| property)
                 .collect(),
-            may_still_converge: differing > Some(0.0) && number(&Metric::DivergentKeysLasting).is_none(),
-            recovered_ms: number(&Metric::RecoveredAfter),
-            restored_ms: number(&Metric::RecoveryTime),
-            throughput: number(&Metric::Throughput(MetricOp::Ops)),
+            may_still_converge: divergent_keys > Some(0.0) && metric_value(&Metric::DivergentKeysLasting).is_none(),
+            recovered_ms: metric_value(&Metric::RecoveredAfter),
+            restored_ms: metric_value(&Metric::RecoveryTime),
+            throughput: metric_value(&Metric::Throughput(MetricOp::Ops)),
             ..StoredRun::default()
         }
     }
 
-    /// A run from a journal.
+    /// Creates a run from a journal record.
     pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
@@ -100,8 +101,8 @@ impl StoredRun {
         StoredRun { record: record.into(), ..run }
     }
 
-    /// Restricts latencies and throughput to the time of the fault. A drill lasts until it has recovered, so over the
-    /// whole run a slower recovery would dilute the fault and look better.
+    /// Restricts latencies and throughput to the duration of the fault. A drill lasts until recovery, so over the whole
+    /// run a slower recovery would dilute the fault and look better.
     fn narrow_to_the_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
         let during: Vec<_> = timeline.windows().filter(|phase| phase.window == "during").collect();
         self.drill = Some((Box::new(timeline.clone()), sample));
@@ -110,34 +111,34 @@ impl StoredRun {
         }
         let pools = answered(latencies, Some("during"), None);
         // Version 0.5 measured these latencies, but stored only their P99.
-        let is_lacking = during.iter().any(|phase| {
+        let lacks_histograms = during.iter().any(|phase| {
             phase.read_p99.is_some() && pools[0].ok.count == 0 || phase.write_p99.is_some() && pools[1].ok.count == 0
         });
-        self.latencies = if is_lacking { None } else { Some(pools) };
+        self.latencies = if lacks_histograms { None } else { Some(pools) };
 
         let mut faulty_ns = 0;
-        let mut counted_to = 0;
+        let mut counted_until = 0;
         for &(from, to) in &timeline.faults {
-            faulty_ns += to.min(timeline.load_ends).saturating_sub(from.max(counted_to));
-            counted_to = counted_to.max(to);
+            faulty_ns += to.min(timeline.load_ends).saturating_sub(from.max(counted_until));
+            counted_until = counted_until.max(to);
         }
         let succeeded: u64 = during.iter().map(|phase| phase.operations.saturating_sub(phase.failed)).sum();
         self.throughput =
             if faulty_ns > 0 { Some(succeeded as f64 * sample as f64 * 1e9 / faulty_ns as f64) } else { None };
     }
 
-    /// The part of this run that one client group saw. `succeeded` counts the successes of all groups.
+    /// Returns the part of this run observed by one client group. `succeeded` counts the successes of all groups.
     fn part(&self, group: &GroupCounts, succeeded: u64, latencies: &Distributions) -> StoredRun {
         let harms = [
             (CheckHarmKind::StaleReads, Events { count: group.stale, operations: group.reads }),
             (CheckHarmKind::FailedOperations, Events { count: group.failed, operations: group.operations }),
         ];
-        let share = group.operations.saturating_sub(group.failed) as f64 / succeeded.max(1) as f64;
+        let fraction = group.operations.saturating_sub(group.failed) as f64 / succeeded.max(1) as f64;
         StoredRun {
             seed: self.seed,
             digest: self.digest.clone(),
             harms: harms.into_iter().filter(|(_, events)| events.operations > 0).collect(),
-            throughput: self.throughput.map(|all| all * share),
+            throughput: self.throughput.map(|total| total * fraction),
             latencies: Some(answered(latencies, group.window.as_deref(), Some(&group.name))),
             ..StoredRun::default()
         }
@@ -147,31 +148,32 @@ impl StoredRun {
 fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Pool; 3] {
     OPS.map(|op| {
         let narrow = Narrow { window: window.map(String::from), client: client.cloned(), ..Narrow::default() };
-        let all = Percentile::from_query(&Query { metric: op.latency_metric(Stat::P50), narrow });
-        all.and_then(|all| latencies.times(&all))
-            .map_or_else(Pool::default, |all| Pool { ok: all.ok.clone(), failed: all.failed })
+        let median = Percentile::from_query(&Query { metric: op.latency_metric(Stat::P50), narrow });
+        median
+            .and_then(|median| latencies.times(&median))
+            .map_or_else(Pool::default, |ranked| Pool { ok: ranked.ok.clone(), failed: ranked.failed })
     })
 }
 
-/// Counts a harm in an old and a new drill, from the fault until the shorter drill ends; `None` if the timelines lack
-/// the harm.
+/// Counts a harm in an old and a new drill, from the fault until the shorter drill ends. Returns `None` if the
+/// timelines lack the harm.
 ///
 /// Each drill ends soon after its own recovery, so separate windows would favour a change that only declares recovery
 /// sooner. If the new recovery outlasts the old drill, its additional harm counts too.
 pub(super) fn over_the_same_time(kind: CheckHarmKind, [old, new]: [&StoredRun; 2]) -> Option<[Events; 2]> {
     let (old, new) = (old.drill.as_ref()?, new.drill.as_ref()?);
-    let both_ran = old.0.load_ends.min(new.0.load_ends);
-    let new_recovered = new.0.faults.iter().chain(&new.0.recoveries).map(|span| span.1).fold(both_ran, u64::max);
+    let common_end = old.0.load_ends.min(new.0.load_ends);
+    let new_recovered = new.0.faults.iter().chain(&new.0.recoveries).map(|span| span.1).fold(common_end, u64::max);
     let count = since_the_fault(kind, new, new_recovered)?.count;
-    let operations = since_the_fault(kind, new, both_ran)?.operations.max(count);
-    Some([since_the_fault(kind, old, both_ran)?, Events { count, operations }])
+    let operations = since_the_fault(kind, new, common_end)?.operations.max(count);
+    Some([since_the_fault(kind, old, common_end)?, Events { count, operations }])
 }
 
 fn since_the_fault(kind: CheckHarmKind, (timeline, sample): &(Box<RegionTimeline>, u64), until: u64) -> Option<Events> {
     let bucket = timeline.bucket.max(1);
-    let first = timeline.faults.iter().map(|span| span.0).min()? / bucket;
-    // The bucket in which the time ends counts in proportion.
-    let weight = |at: u64| match at.saturating_mul(bucket) {
+    let first_bucket = timeline.faults.iter().map(|span| span.0).min()? / bucket;
+    // The bucket that contains `until` counts proportionally.
+    let weight = |index: u64| match index.saturating_mul(bucket) {
         _ if until >= timeline.load_ends => 1.0,
         from => (until.saturating_sub(from) as f64 / timeline.load_ends.saturating_sub(from).clamp(1, bucket) as f64)
             .min(1.0),
@@ -184,8 +186,12 @@ fn since_the_fault(kind: CheckHarmKind, (timeline, sample): &(Box<RegionTimeline
             _ => return None,
         };
         for (sum, counts) in sums.iter_mut().zip(series) {
-            *sum +=
-                counts.iter().zip(0..).skip(first as usize).map(|(count, at)| *count as f64 * weight(at)).sum::<f64>();
+            *sum += counts
+                .iter()
+                .zip(0..)
+                .skip(first_bucket as usize)
+                .map(|(count, index)| *count as f64 * weight(index))
+                .sum::<f64>();
         }
     }
     let [count, operations] = sums.map(|sum| (sum * *sample as f64).round() as u64);

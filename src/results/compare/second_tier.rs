@@ -23,13 +23,13 @@ use crate::measure::humanize::pluralize;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
 use crate::measure::share::student_t_critical;
 
-/// The chance of a false "worse" in a whole table.
+/// The probability of a false "worse" in a whole table.
 const TAIL: f64 = 0.01;
 const TOLERANCE_MIN: f64 = 0.25;
 /// A metric that has doubled is undecided if its p-value, before the correction for multiple tests, is below this.
 const UNDECIDED_TAIL: f64 = 0.001;
 
-/// The metrics of one setting that have moved by more than the tolerance.
+/// The metrics of one setting that changed by more than the tolerance.
 #[derive(Default)]
 pub(super) struct SecondTier {
     large: Vec<Candidate>,
@@ -47,24 +47,24 @@ struct Candidate {
 }
 
 impl SecondTier {
-    /// Collects the metrics that moved by more than the tolerance. Rates are skipped where the length of the run or
-    /// window may differ.
-    pub fn from_pairs(all: &Pairs<'_>, conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
-        let pairs = &all.pairs;
+    /// Collects the metrics that changed by more than the tolerance. Per-second rates are skipped if the length of the
+    /// run or window may differ.
+    pub fn from_pairs(paired: &Pairs<'_>, conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
+        let pairs = &paired.pairs;
         let mut tests = [BTreeSet::new(), BTreeSet::new()];
         let mut large = Vec::new();
-        let least = 1.0 + tolerance.max(TOLERANCE_MIN);
+        let min_factor = 1.0 + tolerance.max(TOLERANCE_MIN);
         for shift in shifts(pairs, &|name| conditions.old_name_of(name).into()) {
-            let has_own_length = are_drills || shift.part.window.is_some();
-            if has_own_length && conditions.duration && shift.metric.unit() == Unit::PerSecond {
+            let has_variable_length = are_drills || shift.part.window.is_some();
+            if has_variable_length && conditions.duration && shift.metric.unit() == Unit::PerSecond {
                 continue;
             }
             let is_client_visible = shift.metric.direction() != Direction::Descriptive
-                && !(shift.metric.unit() == Unit::PerSecond && (has_own_length || conditions.load))
+                && !(shift.metric.unit() == Unit::PerSecond && (has_variable_length || conditions.load))
                 && (conditions.have_settled() || !needs_settle(&shift));
             tests[usize::from(is_client_visible)].insert([shift.mean, shift.error].map(f64::to_bits));
-            if shift.factor() > least
-                && !((has_own_length || conditions.load) && has_only_higher_share(&shift, pairs, least))
+            if shift.factor() > min_factor
+                && !((has_variable_length || conditions.load) && has_only_higher_share(&shift, pairs, min_factor))
             {
                 let query = |clients: Option<&str>| Query {
                     metric: shift.metric.clone(),
@@ -75,69 +75,71 @@ impl SecondTier {
                     },
                 };
                 let clients = shift.part.clients.as_deref();
-                let cells = all.cells([&query(clients.map(|name| conditions.old_name_of(name))), &query(clients)]);
+                let cells = paired.cells([&query(clients.map(|name| conditions.old_name_of(name))), &query(clients)]);
                 large.push(Candidate { family: Family::from_metric(&shift.metric), shift, is_client_visible, cells });
             }
         }
-        SecondTier { large, tests: tests.map(|all| all.len()) }
+        SecondTier { large, tests: tests.map(|distinct| distinct.len()) }
     }
 
-    /// A row for each family with a clear change that the `first` tier does not show. `tests` are of the whole table.
-    pub fn rows(&self, tests: [usize; 2], conditions: &Conditions, first: &[Measurement]) -> Vec<Change> {
+    /// Returns a row for each family with a significant change that `first_tier` does not show. `test_counts` covers
+    /// the whole table.
+    pub fn rows(&self, test_counts: [usize; 2], conditions: &Conditions, first_tier: &[Measurement]) -> Vec<Change> {
         let mut families: BTreeMap<&Family, (&Candidate, Change)> = BTreeMap::new();
-        for entry in &self.large {
-            let Some(row) = self.row(entry, TAIL / tests[usize::from(entry.is_client_visible)] as f64, conditions)
+        for candidate in &self.large {
+            let Some(row) =
+                self.row(candidate, TAIL / test_counts[usize::from(candidate.is_client_visible)] as f64, conditions)
             else {
                 continue;
             };
             if families
-                .get(&entry.family)
-                .is_none_or(|(best, existing)| (row.verdict, -entry.weight()) < (existing.verdict, -best.weight()))
+                .get(&candidate.family)
+                .is_none_or(|(best, existing)| (row.verdict, -candidate.weight()) < (existing.verdict, -best.weight()))
             {
-                families.insert(&entry.family, (entry, row));
+                families.insert(&candidate.family, (candidate, row));
             }
         }
         let is_subsumed = |family: &Family, verdict: ChangeVerdict| {
-            let of_first = first
+            let first_tier_verdicts = first_tier
                 .iter()
-                .filter(|entry| entry.row.verdict <= Better)
-                .map(|entry| (&entry.family, entry.row.verdict));
+                .filter(|measurement| measurement.row.verdict <= Better)
+                .map(|measurement| (&measurement.family, measurement.row.verdict));
             let others =
                 families.iter().map(|(other, (_, row))| (*other, row.verdict)).filter(|(other, _)| *other != family);
-            of_first.chain(others).any(|(other, existing)| family.is_subsumed_by(other) && existing <= verdict)
+            first_tier_verdicts
+                .chain(others)
+                .any(|(other, existing)| family.is_subsumed_by(other) && existing <= verdict)
         };
         let mut rows: Vec<_> =
-            families.values().filter(|(entry, row)| !is_subsumed(&entry.family, row.verdict)).collect();
-        rows.sort_by(|entry, other| {
-            entry.1.verdict.cmp(&other.1.verdict).then(other.0.weight().total_cmp(&entry.0.weight()))
-        });
+            families.values().filter(|(candidate, row)| !is_subsumed(&candidate.family, row.verdict)).collect();
+        rows.sort_by(|a, b| a.1.verdict.cmp(&b.1.verdict).then(b.0.weight().total_cmp(&a.0.weight())));
         rows.into_iter().map(|(_, row)| row.clone()).collect()
     }
 
-    fn row(&self, entry: &Candidate, tail: f64, conditions: &Conditions) -> Option<Change> {
-        let Candidate { shift, is_client_visible, cells, .. } = entry;
-        let is_bad = *is_client_visible && shift.mean > 0.0 && !self.is_offset_by_related_metric(entry);
-        let is_unclear = !is_clear(shift, tail);
-        if is_unclear {
+    fn row(&self, candidate: &Candidate, alpha: f64, conditions: &Conditions) -> Option<Change> {
+        let Candidate { shift, is_client_visible, cells, .. } = candidate;
+        let is_bad = *is_client_visible && shift.mean > 0.0 && !self.is_offset_by_related_metric(candidate);
+        let is_insignificant = !is_clear(shift, alpha);
+        if is_insignificant {
             let is_suspicious = is_bad && shift.factor() > 2.0 && is_clear(shift, UNDECIDED_TAIL);
             if !is_suspicious {
                 return None;
             }
         }
-        let (verdict, doubt) = match conditions.confounder_of(&shift.metric) {
-            _ if is_unclear => (Undecided, None),
+        let (verdict, confounder) = match conditions.confounder_of(&shift.metric) {
+            _ if is_insignificant => (Undecided, None),
             None if is_bad => (Worse, None),
-            Some(doubt) if is_bad => (Undecided, Some(doubt)),
+            Some(confounder) if is_bad => (Undecided, Some(confounder)),
             None if *is_client_visible && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
             _ => (Changed, None),
         };
-        if entry.is_contradicted(verdict) {
+        if candidate.is_contradicted(verdict) {
             return None;
         }
 
         let [old, new] =
             [0, 1].map(|side| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] });
-        let (size, reason_is_size) = size(entry, verdict);
+        let (size, reason_is_size) = size(candidate, verdict);
         let mut row = Change {
             measure: format!("{}{}", shift.metric, words(&shift.part)),
             unit: unit(&shift.metric).into(),
@@ -146,10 +148,10 @@ impl SecondTier {
             seeds: shift.pairs,
             verdict,
             reason_is_size,
-            reason: size.into_iter().chain(doubt.map(String::from)).collect::<Vec<_>>().join(", "),
+            reason: size.into_iter().chain(confounder.map(String::from)).collect::<Vec<_>>().join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
-            t_critical: Some(student_t_critical(tail, shift.pairs - 1)),
-            worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
+            t_critical: Some(student_t_critical(alpha, shift.pairs - 1)),
+            worst_seed: (is_bad && confounder.is_none()).then_some(shift.worst_seed),
             ..Change::default()
         };
         if let Some(cells) = cells {
@@ -158,29 +160,31 @@ impl SecondTier {
         Some(row)
     }
 
-    /// Whether the metric is one detail of a harm and a related metric has fallen: for example, timeouts became
+    /// Returns whether the metric is one aspect of a harm and a related metric fell: for example, timeouts became
     /// refusals, or the few remaining stale reads are older. The total harm has its own test.
-    fn is_offset_by_related_metric(&self, entry: &Candidate) -> bool {
+    fn is_offset_by_related_metric(&self, candidate: &Candidate) -> bool {
         use Metric::*;
         let is_detail = matches!(
-            entry.shift.metric,
+            candidate.shift.metric,
             Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | LostByBan | LostStranded | StaleAge(_)
         );
-        let mut relatives =
-            self.large.iter().filter(|other| (&other.family, &other.shift.part) == (&entry.family, &entry.shift.part));
+        let mut related = self
+            .large
+            .iter()
+            .filter(|other| (&other.family, &other.shift.part) == (&candidate.family, &candidate.shift.part));
         is_detail
-            && relatives.any(|other| other.is_client_visible && other.shift.mean < 0.0 && is_clear(&other.shift, TAIL))
+            && related.any(|other| other.is_client_visible && other.shift.mean < 0.0 && is_clear(&other.shift, TAIL))
     }
 }
 
 impl Candidate {
-    /// Whether the cells deny what the values of single runs suggest. These count a failure with the time that it took, and
-    /// their mean may move where the pooled value does not.
+    /// Returns whether the table cells contradict the per-run values. Per-run values count a failure with the time that
+    /// it took, and their mean may change while the pooled value does not.
     fn is_contradicted(&self, verdict: ChangeVerdict) -> bool {
         let Some(cells) = self.cells else { return false };
         let tail = self.shift.metric.quantile().map(|q| 1.0 - q);
-        let is_reached = |cell: Cell| cell.failures().is_some() || tail.is_some_and(|tail| cell.failed > tail);
-        match (cells.map(is_reached), self.shift.means) {
+        let failures_reach = |cell: Cell| cell.failures().is_some() || tail.is_some_and(|tail| cell.failed > tail);
+        match (cells.map(failures_reach), self.shift.means) {
             ([_, true], _) => verdict > Undecided,
             ([true, false], _) => verdict <= Undecided,
             (_, [Some(old), Some(new)]) if self.shift.never_ended == [0; 2] => {
@@ -190,7 +194,7 @@ impl Candidate {
         }
     }
 
-    /// The weight by which the metric that represents a family is chosen. The largest change wins, but a window or a
+    /// Returns the weight for choosing the metric that represents a family. The largest change wins, but a window or
     /// client group needs a clear lead over the whole run.
     fn weight(&self) -> f64 {
         let OperationSubset { window, clients } = &self.shift.part;
@@ -198,38 +202,39 @@ impl Candidate {
     }
 }
 
-fn is_clear(shift: &Shift, tail: f64) -> bool {
-    shift.mean.abs() > student_t_critical(tail, shift.pairs - 1) * shift.error
+fn is_clear(shift: &Shift, alpha: f64) -> bool {
+    shift.mean.abs() > student_t_critical(alpha, shift.pairs - 1) * shift.error
 }
 
-/// Whether the metric depends on the run having settled after its last writes.
+/// Returns whether the metric depends on the run having settled after its last writes.
 fn needs_settle(shift: &Shift) -> bool {
     CheckHarmKind::of_metric(&shift.metric).is_some_and(|harm| harm.declaration().needs_settle)
         || matches!(shift.metric, Metric::DivergentKeysEnd | Metric::CopiesBelowNEnd | Metric::ConvergenceTime)
 }
 
-/// Whether the worse side merely has a shorter window or less load, so that the same number of bad operations is a
-/// larger share.
-fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -> bool {
+/// Returns whether the worse side merely has a shorter window or less load, so that the same number of bad operations
+/// gives a higher rate.
+fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], min_factor: f64) -> bool {
     let (better, worse) = if shift.mean > 0.0 { (0, 1) } else { (1, 0) };
     let metric = &shift.metric;
-    let length = shift.operations[worse] / shift.operations[better];
-    if length >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite() {
+    let ops_ratio = shift.operations[worse] / shift.operations[better];
+    if ops_ratio >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite()
+    {
         return false;
     }
     let op = match *metric {
         Metric::LatencyOk(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
         _ => OpClass::from_latency_metric(metric).map(|(op, _)| op),
     };
-    let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * length <= least };
-    // A percentile can jump with a small change of a share, so the slow operations of the whole runs are counted.
-    let middle_ns = (1e6 * sqrt(old * new)) as u64;
+    let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * ops_ratio <= min_factor };
+    // A small change in a rate can make a percentile jump, so count the slow operations of the whole runs.
+    let threshold_ns = (1e6 * sqrt(old * new)) as u64;
     let slow =
-        [0, 1].map(|side| pairs.iter().map(|pair| slow_operations(pair[side], op, middle_ns)).sum::<u64>() as f64);
-    length * least < 1.0 && slow[worse] <= least * slow[better]
+        [0, 1].map(|side| pairs.iter().map(|pair| slow_operations(pair[side], op, threshold_ns)).sum::<u64>() as f64);
+    ops_ratio * min_factor < 1.0 && slow[worse] <= min_factor * slow[better]
 }
 
-/// How many operations of a run took `from_ns` or longer, whatever their outcome.
+/// Counts the operations of a run that took at least `from_ns`, whatever their outcome.
 fn slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
     let by_outcome = run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0));
     by_outcome.map(|(_, buckets)| RankedLatencies { ok: buckets, failed: 0 }.count_at_least(from_ns, false)).sum()
@@ -254,17 +259,20 @@ fn unit(metric: &Metric) -> &'static str {
 
 /// Describes the change, and returns whether the description continues the verdict, as `by 20%` does.
 fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (Option<String>, bool) {
-    let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
+    let unfinished_label =
+        if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
     let text = match (shift.never_ended, shift.means) {
-        ([0, new @ (1..)], _) => Some(format!("{open} in {}", pluralize(new, "run"))),
-        ([old @ (1..), 0], _) => Some(format!("{open} in {}", pluralize(old, "old run"))),
-        ([old @ (1..), new], _) => Some(format!("{open} in {} and {old} old", pluralize(new, "new run"))),
+        ([0, new @ (1..)], _) => Some(format!("{unfinished_label} in {}", pluralize(new, "run"))),
+        ([old @ (1..), 0], _) => Some(format!("{unfinished_label} in {}", pluralize(old, "old run"))),
+        ([old @ (1..), new], _) => Some(format!("{unfinished_label} in {} and {old} old", pluralize(new, "new run"))),
         _ if cells.is_some_and(|[_, new]| new.failures().is_some()) => Some("failures reach it".into()),
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
         (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {
             ([0.0, _], _) => None,
-            ([old, new], of) if matches!(verdict, Worse | Better) => return (Some(by_share(old, new) + of), true),
-            ([old, new], of) => Some(format!("{:+.0}%{of}", 100.0 * (new / old - 1.0))),
+            ([old, new], qualifier) if matches!(verdict, Worse | Better) => {
+                return (Some(by_share(old, new) + qualifier), true);
+            }
+            ([old, new], qualifier) => Some(format!("{:+.0}%{qualifier}", 100.0 * (new / old - 1.0))),
         },
         _ => None,
     };
@@ -275,7 +283,7 @@ fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> (
 mod tests {
     use super::*;
 
-    /// Metrics that have clearly tripled, or fallen to a third.
+    /// Builds a tier whose metrics have significantly tripled or fallen to a third.
     fn tier(changes: &[(&str, bool)]) -> SecondTier {
         let candidate = |&(name, has_risen): &(&str, bool)| {
             let metric = Metric::all().iter().find(|metric| metric.to_string() == name).expect(name).clone();
@@ -289,8 +297,8 @@ mod tests {
         SecondTier { large: changes.iter().map(candidate).collect(), tests: [1, changes.len()] }
     }
 
-    fn is_worse(tier: &SecondTier, first: &[Measurement]) -> bool {
-        tier.rows(tier.tests, &Conditions::default(), first).iter().any(|row| row.verdict == Worse)
+    fn is_worse(tier: &SecondTier, first_tier: &[Measurement]) -> bool {
+        tier.rows(tier.tests, &Conditions::default(), first_tier).iter().any(|row| row.verdict == Worse)
     }
 
     #[test]
@@ -301,11 +309,11 @@ mod tests {
     #[test]
     fn only_a_row_that_is_as_bad_hides_one_of_its_family() {
         let tier = tier(&[("get.latency.p999", true)]);
-        let of_median = |verdict| Measurement {
+        let median_row = |verdict| Measurement {
             family: tier.large[0].family.clone(),
             row: Change { verdict, ..Change::default() },
             ..Measurement::default()
         };
-        assert_eq!([Better, Worse].map(|verdict| is_worse(&tier, &[of_median(verdict)])), [true, false]);
+        assert_eq!([Better, Worse].map(|verdict| is_worse(&tier, &[median_row(verdict)])), [true, false]);
     }
 }

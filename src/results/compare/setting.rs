@@ -1,4 +1,4 @@
-//! The rows and notes of one setting.
+//! Builds the comparison rows and notes for one pair of settings.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -29,10 +29,10 @@ use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
 /// The first result format in which `resurrected.items` also counts deleted keys that returned but were never read.
 const UNREAD_RETURNS_SINCE: u64 = 9;
-/// The first one with `resurrected.lasting`.
+/// The first result format with `resurrected.lasting`.
 const LASTING_RETURNS_SINCE: u64 = 14;
 
-/// How results of these formats differ in their count of deletes that return, if they do.
+/// Describes how the two formats differ in counting resurrected deletes, if they do.
 fn difference_in_returns(old_format: u64, new_format: u64) -> Option<&'static str> {
     let lies_between = |format: u64| (old_format < format) != (new_format < format);
     if lies_between(UNREAD_RETURNS_SINCE) {
@@ -57,17 +57,17 @@ pub(super) struct Comparison<'a> {
     pub settings: [&'a StoredSetting; 2],
     pub name: String,
     pub conditions: Conditions,
-    /// The number of pairs of runs.
+    /// The number of run pairs.
     pub seeds: usize,
-    /// The rows of the first tier. Their verdicts are set later, since they depend on the size of the whole table.
+    /// The first-tier rows. Their verdicts are set later, because they depend on the size of the whole table.
     pub rows: Vec<Measurement>,
     pub second_tier: SecondTier,
-    /// An undecided row for each group that has changed and cannot be compared.
+    /// An undecided row for each client group that changed and cannot be compared.
     pub not_compared: Vec<Change>,
     pub notes: Vec<String>,
-    /// Those of the notes that are about guarantees.
+    /// The subset of `notes` that concerns guarantees.
     pub warnings: Vec<String>,
-    /// Whether a number is left out because the two builds count it differently.
+    /// Whether a metric is skipped because the two builds count it differently.
     pub is_recounted: bool,
 }
 
@@ -92,13 +92,14 @@ impl<'a> Comparison<'a> {
         pairs.have_faults = settings.into_iter().all(has_faults);
         let mut conditions = specs.map(|(old, new)| Conditions::between(old, new)).unwrap_or_default();
         conditions.swapped_regions = swapped_regions;
-        // A drill picks its target and the kind of crash to suit the cluster, so two drills count as equal if their
-        // steps last equally long.
+        // A drill adapts its target and kind of crash to the cluster, so two drills count as equal if their steps have
+        // the same durations.
         if let Some((old, new)) = specs.filter(|(old, _)| old.after_recovery.is_some() && sides[0].has_cases()) {
             conditions.faults = !old.script.iter().map(|step| step.for_).eq(new.script.iter().map(|step| step.for_));
         }
-        let notes =
-            conditions.differences().map(|what| format!("the runs differ in {what}, so no row counts as better"));
+        let notes = conditions
+            .differences()
+            .map(|differences| format!("the runs differ in {differences}, so no row counts as better"));
         let seeds = pairs.pairs.len();
         let rows = pairs.harms_and_recovery();
         let mut comparison = Comparison {
@@ -115,7 +116,7 @@ impl<'a> Comparison<'a> {
             is_recounted: stranded_note.is_some(),
         };
         comparison.notes.extend(stranded_note);
-        if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
+        if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|index| SIDES[index]) {
             comparison.notes.push(format!(
                 "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
             ));
@@ -132,8 +133,8 @@ impl<'a> Comparison<'a> {
         let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.is_recounted |= !recounted.is_empty();
         comparison.add_groups(&runs);
-        // What the builds count differently for all clients, they do for each group.
-        comparison.rows.retain(|measured| !recounted.contains(&measured.subject));
+        // A subject that the builds count differently overall is also counted differently per group.
+        comparison.rows.retain(|measurement| !recounted.contains(&measurement.subject));
         comparison.add_second_tier(&pairs, tolerance);
         Ok(comparison)
     }
@@ -150,7 +151,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn add_second_tier(&mut self, pairs: &Pairs<'_>, tolerance: f64) {
-        // Two builds may count the same events differently, which is no change of the cluster.
+        // Two builds may count the same events differently, which is not a change in the cluster.
         let [old, new] = self.sides.map(|side| side.files);
         if old.build() != new.build() && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
             return;
@@ -168,25 +169,26 @@ impl<'a> Comparison<'a> {
 
     fn add_latencies(&mut self, pairs: &Pairs<'_>) {
         let sides = self.sides;
-        let before = self.rows.len();
+        let initial_rows = self.rows.len();
         let mut too_few = Vec::new();
         for (op, kind) in OPS.into_iter().enumerate() {
             let pooled = pairs.pooled(op);
-            let lacking = (0..2).filter(|at| pooled[*at].is_none() && matches!(sides[*at].files, Results::Sweep(_)));
-            self.notes.extend(lacking.map(|at| {
-                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDES[at])
+            let missing_sides =
+                (0..2).filter(|side| pooled[*side].is_none() && matches!(sides[*side].files, Results::Sweep(_)));
+            self.notes.extend(missing_sides.map(|side| {
+                format!("{} lacks the latency histograms of its runs; run it again with this version", SIDES[side])
             }));
             for q in QUANTILES {
-                let values = [0, 1].map(|at| match &pooled[at] {
+                let values = [0, 1].map(|side| match &pooled[side] {
                     Some(pool) => quantile_ms(&pool.ok, q),
-                    None if sides[at].has_cases() => None,
-                    None => sides[at].quantile(self.settings[at].number, kind, q),
+                    None if sides[side].has_cases() => None,
+                    None => sides[side].quantile(self.settings[side].number, kind, q),
                 });
                 let row = match &pooled {
-                    // If the new side has no such operations, that is not a lack of samples, so it falls through to a row
-                    // without a test.
+                    // If the new side has no such operations, samples are not the problem, so fall through to an
+                    // untested row.
                     [Some(old), Some(new)] if new.ok.count + new.failed > 0 => pairs.latency(op, q, [old, new]),
-                    // Without a test, the noise of the far tail would look like a change.
+                    // Without a test, noise in the far tail would look like a change.
                     _ if q > 0.99 => continue,
                     _ => (values != [None; 2])
                         .then(|| pairs.values(Subject::Latency, &percentile_name(op, q), "ms", values)),
@@ -199,7 +201,7 @@ impl<'a> Comparison<'a> {
         }
         if !too_few.is_empty() {
             self.notes.push(format!("too few operations to compare {}", too_few.join(", ")));
-        } else if self.rows.len() == before {
+        } else if self.rows.len() == initial_rows {
             self.notes.push("no latencies to compare: the runs are samples, or have too few answers".into());
         }
     }
@@ -215,47 +217,47 @@ impl<'a> Comparison<'a> {
             [None].into_iter().chain(groups.iter().map(|pair| Some(&*pair[side].name))).collect::<Vec<_>>()
         });
         let given_up = LazyCell::new(|| specs.map(|(old, new)| given_up([old, new], &names, faults_differ)));
-        // `clients` is an index in `names`.
-        let loss = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
+        // `clients` is an index into `names`.
+        let loss_reason = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
             if old == new {
                 return None;
             }
             if let Some(reason) = given_up.as_ref().and_then(|reasons| reasons.get(&(clients, property))) {
                 return Some(reason.clone());
             }
-            let is_seen = specs.is_none() || pairs.all[1].iter().any(|run| run.violated.contains(&property));
-            if !is_seen {
+            let is_observed = specs.is_none() || pairs.all[1].iter().any(|run| run.violated.contains(&property));
+            if !is_observed {
                 return None;
             }
             weakening(property, old, new, faults_differ)?.loss()
         };
         for (property, old, new) in by_property([&old.guarantees, &new.guarantees]) {
-            if let Some(reason) = loss(0, property, old, new) {
+            if let Some(reason) = loss_reason(0, property, old, new) {
                 self.lose_guarantee(property, "", &reason, pairs);
             } else if let Some(Weakening::Lost(reason) | Weakening::Untested(reason)) =
                 weakening(property, old, new, faults_differ)
             {
                 self.warnings.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
             }
-            if let Some(at) = self.row_of(property) {
-                self.rows[at].row.old_guaranteed = old.guaranteed;
-                self.rows[at].row.new_guaranteed = new.guaranteed;
+            if let Some(index) = self.row_of(property) {
+                self.rows[index].row.old_guaranteed = old.guaranteed;
+                self.rows[index].row.new_guaranteed = new.guaranteed;
             }
         }
         let Some((old, new)) = specs else { return };
         self.warnings.extend(long_run_threats(old, new));
-        let [of_old, of_new] = [guarantees_of(old, &names[0][1..]), guarantees_of(new, &names[1][1..])];
-        let mut losers: BTreeMap<(Property, String), Vec<&ClientGroup>> = BTreeMap::new();
-        for (at, ((old, new), [_, group])) in of_old.iter().zip(&of_new).zip(&groups).enumerate() {
+        let [old_by_group, new_by_group] = [guarantees_of(old, &names[0][1..]), guarantees_of(new, &names[1][1..])];
+        let mut groups_by_loss: BTreeMap<(Property, String), Vec<&ClientGroup>> = BTreeMap::new();
+        for (index, ((old, new), [_, group])) in old_by_group.iter().zip(&new_by_group).zip(&groups).enumerate() {
             for (property, old, new) in by_property([old, new]) {
-                if let Some(reason) = loss(at + 1, property, old, new) {
-                    losers.entry((property, reason)).or_default().push(group);
+                if let Some(reason) = loss_reason(index + 1, property, old, new) {
+                    groups_by_loss.entry((property, reason)).or_default().push(group);
                 }
             }
         }
-        for ((property, reason), groups) in losers {
-            let whose = format!(" for the clients {}", truncated_list(affected(property, &groups, pairs), 3));
-            self.lose_guarantee(property, &whose, &reason, pairs);
+        for ((property, reason), groups) in groups_by_loss {
+            let scope = format!(" for the clients {}", truncated_list(affected(property, &groups, pairs), 3));
+            self.lose_guarantee(property, &scope, &reason, pairs);
         }
         self.add_lost_overlaps(old, new, pairs);
         self.add_lost_redundancy(old, new, pairs);
@@ -264,7 +266,8 @@ impl<'a> Comparison<'a> {
     }
 
     fn add_lost_overlaps(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
-        let is_reported = self.row_of(Property::Regular).is_some_and(|at| self.rows[at].row.lost_guarantee.is_some());
+        let is_reported =
+            self.row_of(Property::Regular).is_some_and(|index| self.rows[index].row.lost_guarantee.is_some());
         if is_reported {
             return;
         }
@@ -276,12 +279,12 @@ impl<'a> Comparison<'a> {
     fn add_short_tombstone_lifetime(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
         let Some(window) = undercut_hint_window(old, new) else { return };
         let lifetimes = [old, new].map(|spec| Some(tombstone_lifetime(spec)?.as_ms()));
-        let mut found = pairs.values(Subject::Guarantee, "tombstones kept for", "ms", lifetimes);
-        found.row.lost_guarantee = Some(format!(
+        let mut measurement = pairs.values(Subject::Guarantee, "tombstones kept for", "ms", lifetimes);
+        measurement.row.lost_guarantee = Some(format!(
             "an outage within the hint window of {} can undo a delete, since tombstones now expire sooner",
             duration_ms(window.as_ms())
         ));
-        self.rows.push(found);
+        self.rows.push(measurement);
     }
 
     /// Reports the guarantees that reverting the change would lose. Milder faults therefore gain none.
@@ -294,8 +297,8 @@ impl<'a> Comparison<'a> {
                 continue;
             }
             gained.push(format!("`{}`", property.name()));
-            if let Some(at) = self.row_of(property) {
-                self.rows[at].gains_guarantee = true;
+            if let Some(index) = self.row_of(property) {
+                self.rows[index].gains_guarantee = true;
             }
         }
         if !gained.is_empty() {
@@ -303,21 +306,22 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Adds what makes data less safe, although runs may show only gains.
+    /// Adds rows for changes that make data less safe, even though the runs may show only gains.
     fn add_lost_redundancy(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
         let mut add_loss = |measure: &str, counts: [u32; 2], reason: String| {
-            let mut found = pairs.values(Subject::Guarantee, measure, "number", counts.map(|count| Some(count.into())));
-            found.row.lost_guarantee = Some(reason);
-            self.rows.push(found);
+            let mut measurement =
+                pairs.values(Subject::Guarantee, measure, "number", counts.map(|count| Some(count.into())));
+            measurement.row.lost_guarantee = Some(reason);
+            self.rows.push(measurement);
         };
         if let Some(copies @ [old, new]) = fewer_copies(old, new) {
             let reason = format!("an acknowledgement waits for fewer copies, {new} instead of {old}");
             add_loss("copies waited for", copies, reason);
         }
-        if let Some((what, counts @ [old, new])) = fewer_kept(old, new) {
-            add_loss(what, counts, format!("each key has fewer {what}, {new} instead of {old}"));
+        if let Some((measure, counts @ [old, new])) = fewer_kept(old, new) {
+            add_loss(measure, counts, format!("each key has fewer {measure}, {new} instead of {old}"));
         }
-        // Requests mend the few keys of a scenario far sooner than those of a real cluster.
+        // Requests repair the few keys of a scenario much sooner than those of a real cluster.
         let counts @ [old_repairs, new_repairs] = [old, new].map(background_repairs);
         if old_repairs > 0 && new_repairs == 0 {
             let reason = "without hints and anti-entropy, a replica lacks a missed write until its key is repaired by \
@@ -328,26 +332,26 @@ impl<'a> Comparison<'a> {
 
     fn row_of(&self, property: Property) -> Option<usize> {
         let harm = CheckHarmKind::of_property(property).map(Subject::Harm);
-        self.rows
-            .iter()
-            .position(|measured| Some(measured.subject) == harm || measured.row.measure == measure_of(property))
+        self.rows.iter().position(|measurement| {
+            Some(measurement.subject) == harm || measurement.row.measure == measure_of(property)
+        })
     }
 
     /// Records a lost guarantee in the property's row, unless that row already has one.
-    fn lose_guarantee(&mut self, property: Property, whose: &str, reason: &str, pairs: &Pairs<'_>) {
-        let at = self.row_of(property).unwrap_or_else(|| {
+    fn lose_guarantee(&mut self, property: Property, scope: &str, reason: &str, pairs: &Pairs<'_>) {
+        let index = self.row_of(property).unwrap_or_else(|| {
             self.rows.push(pairs.values(Subject::Guarantee, measure_of(property), "guarantee", [None; 2]));
             self.rows.len() - 1
         });
-        self.rows[at].row.lost_guarantee.get_or_insert(match CheckHarmKind::of_property(property) {
-            Some(harm) => format!("{}{whose}, since {reason}", harm.declaration().risk),
-            None => format!("`{}` can be violated{whose}, since {reason}", property.name()),
+        self.rows[index].row.lost_guarantee.get_or_insert(match CheckHarmKind::of_property(property) {
+            Some(harm) => format!("{}{scope}, since {reason}", harm.declaration().risk),
+            None => format!("`{}` can be violated{scope}, since {reason}", property.name()),
         });
     }
 
-    /// A caveat if the new side newly guarantees that no read is stale but can still lose writes.
+    /// Returns a caveat if the new side newly rules out stale reads but can still lose writes.
     fn caveat(&self) -> Option<String> {
-        let row = |kind| Some(&self.rows.iter().find(|measured| measured.subject == Subject::Harm(kind))?.row);
+        let row = |kind| Some(&self.rows.iter().find(|measurement| measurement.subject == Subject::Harm(kind))?.row);
         let stale = row(CheckHarmKind::StaleReads)?;
         let lost = row(CheckHarmKind::LostWrites)?;
         let are_reads_newly_fresh = stale.new_guaranteed && !stale.old_guaranteed;
@@ -357,11 +361,11 @@ impl<'a> Comparison<'a> {
         Some(format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
     }
 
-    /// Returns the subjects that the two builds count differently.
+    /// Removes empty and incomparable rows, and returns the subjects that the two builds count differently.
     fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<Subject> {
         let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
         let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
-        let lacks_by_format = old_format < new_format && self.conditions.differences().is_none();
+        let is_older_format = old_format < new_format && self.conditions.differences().is_none();
         let [old, new] = self.settings;
         let builds = self.sides.map(|side| side.files.manifest().build());
         let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
@@ -374,7 +378,7 @@ impl<'a> Comparison<'a> {
                 Subject::Harm(CheckHarmKind::ReturningDeletes) => difference_in_returns(old_format, new_format),
                 _ => None,
             };
-            let why = match *subject {
+            let reason = match *subject {
                 _ if row.lost_guarantee.is_some() => return true,
                 Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
                 Subject::Harm(kind)
@@ -382,7 +386,7 @@ impl<'a> Comparison<'a> {
                 {
                     "the runs need a `settle` of at least 1s"
                 }
-                _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",
+                _ if row.old.is_none() && is_older_format => "the old results are of an earlier format, and lack it",
                 _ if row.old == row.new => return true,
                 Subject::Harm(_) | Subject::Unrepaired | Subject::CopiesBack
                     if only_builds_differ && (*has_same_events || difference.is_some()) =>
@@ -395,7 +399,7 @@ impl<'a> Comparison<'a> {
                     return true;
                 }
             };
-            notes.push(format!("not compared: {}; {why}", row.measure));
+            notes.push(format!("not compared: {}; {reason}", row.measure));
             false
         });
         recounted
@@ -404,11 +408,11 @@ impl<'a> Comparison<'a> {
     /// Reports the new client groups that match no old group. A group that may have replaced an old one is undecided.
     fn add_unmatched_groups(&mut self) {
         let [Some(old), Some(new)] = self.settings.map(|setting| setting.spec.as_ref()) else { return };
-        let has_vacancy = self.conditions.old_names.len() < old.clients.len();
+        let has_unmatched_old = self.conditions.old_names.len() < old.clients.len();
         for name in
             new.clients.iter().map(|group| &*group.name).filter(|name| !self.conditions.old_names.contains_key(*name))
         {
-            if has_vacancy {
+            if has_unmatched_old {
                 self.not_compared.push(undecided(name, "no old group has its name, or its keys and load"))
             } else {
                 self.notes.push(format!("not compared by themselves: the clients {name}"))
@@ -424,12 +428,12 @@ impl<'a> Comparison<'a> {
         let specs = self.settings.map(|setting| setting.spec.as_ref());
         let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
         if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
-            let rule = "sweeps store them since version 0.7, and more than 32 since version 0.9";
+            let explanation = "sweeps store them since version 0.7, and more than 32 since version 0.9";
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| matched_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
             self.not_compared
                 .extend(changed.map(|[_, new]| undecided(&new.name, "they have changed, and are not stored")));
-            return self.notes.push(format!("not compared: single groups of clients; {rule}"));
+            return self.notes.push(format!("not compared: single groups of clients; {explanation}"));
         }
         for name in new {
             let is_matched = specs.contains(&None) || self.conditions.old_names.contains_key(name);
@@ -439,18 +443,18 @@ impl<'a> Comparison<'a> {
             }
             let [old, new] = [(&runs[0], old_name), (&runs[1], name)].map(|(runs, name)| {
                 let group_runs = runs.iter().flat_map(|run| &run.groups).filter(|(group, _)| group == name);
-                group_runs.map(|(_, part)| part.clone()).collect::<Vec<_>>()
+                group_runs.map(|(_, group_run)| group_run.clone()).collect::<Vec<_>>()
             });
             let mut pairs = Pairs::new(&old, &new, false);
             pairs.have_faults = self.settings.into_iter().all(has_faults);
             let mut rows = pairs.harms_and_recovery();
-            rows.retain(|measured| measured.row.old.unwrap_or(0.0) > 0.0 || measured.worst.is_some());
+            rows.retain(|measurement| measurement.row.old.unwrap_or(0.0) > 0.0 || measurement.worst.is_some());
             if has_closed_clients(self.settings[1], Some(name)) {
                 rows.extend(pairs.throughput());
             }
             rows.extend(pairs.latencies());
-            for measured in &mut rows {
-                measured.row.measure += &format!(" of {name}");
+            for measurement in &mut rows {
+                measurement.row.measure += &format!(" of {name}");
             }
             self.rows.extend(rows);
         }
@@ -465,15 +469,14 @@ fn measure_of(property: Property) -> &'static str {
     CheckHarmKind::of_property(property).map_or(property.name(), CheckHarmKind::words)
 }
 
-/// Narrows the groups that lose a guarantee to those that had its harm in a new run, or else to those that could have
-/// it.
+/// Narrows the groups that lose a guarantee to those that suffered its harm in a new run, or else to those that could.
 fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_>) -> Vec<&'a str> {
     let mut harmed = Vec::new();
     let mut exposed = Vec::new();
     if let Some(harm) = CheckHarmKind::of_property(property).map(CheckHarmKind::declaration) {
         for group in groups {
-            let part = OperationSubset { window: None, clients: Some(group.name.to_string()) };
-            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&part)).flatten();
+            let subset = OperationSubset { window: None, clients: Some(group.name.to_string()) };
+            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&subset)).flatten();
             let mut counts =
                 numbers.filter(|(metric, _)| harm.metric == *metric || harm.related.as_ref() == Some(metric));
             if counts.any(|(_, count)| *count > 0.0) {
@@ -498,7 +501,7 @@ fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_
     }
 }
 
-/// Whether any group, or the named one, sends its next request only after an answer.
+/// Returns whether any client group, or the named one, is closed-loop.
 fn has_closed_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
     let mut groups = setting.spec.iter().flat_map(|spec| &spec.clients);
     groups.any(|group| matches!(group.arrival, Arrival::Closed(_)) && name.is_none_or(|name| *group.name == *name))

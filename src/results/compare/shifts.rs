@@ -1,5 +1,5 @@
-//! How each stored metric of a setting has moved, in the whole run and in each part. It knows metrics only by their
-//! unit, direction and scope. An array of two has the old side first.
+//! Measures the change in each stored metric of a setting, over the whole run and per window or client group. Metrics
+//! are treated generically, by unit, direction and scope. Two-element arrays are `[old, new]`.
 
 use crate::campaign::statistics::cell::absence;
 use std::collections::BTreeMap;
@@ -12,10 +12,10 @@ use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
 
-/// Smaller differences in the time of an operation mean nothing.
+/// Smaller latency differences are ignored.
 const LATENCY_RESOLUTION_MS: f64 = 0.5;
 
-/// The metric values of a run for each part, sorted by metric. A duration that never ended is infinite.
+/// The metric values of a run for each subset of operations, sorted by metric. A duration that never ended is infinite.
 pub(super) type Numbers = BTreeMap<OperationSubset, Vec<(Metric, f64)>>;
 
 pub(super) fn numbers(row: &Row) -> Numbers {
@@ -43,10 +43,10 @@ pub(super) fn numbers(row: &Row) -> Numbers {
 
 fn add(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
     numbers.extend(values.iter().filter_map(|(metric, value)| Some((metric.clone(), value.or_infinite()?))));
-    numbers.sort_by(|left, other| left.0.cmp(&other.0));
+    numbers.sort_by(|a, b| a.0.cmp(&b.0));
 }
 
-/// The change of one metric in one part, over the pairs in which both runs have the metric.
+/// The change in one metric for one subset of operations, over the pairs in which both runs have the metric.
 pub(super) struct Shift {
     pub metric: Metric,
     pub part: OperationSubset,
@@ -54,7 +54,7 @@ pub(super) struct Shift {
     /// For each side, the mean of the finite values. `never_ended` counts the runs whose value is infinite.
     pub means: [Option<f64>; 2],
     pub never_ended: [usize; 2],
-    /// For each side, the mean number of operations in the part.
+    /// For each side, the mean number of operations in the subset.
     pub operations: [f64; 2],
     /// The mean over pairs of (new − old) / (new + old), signed so that positive is worse; `error` is its standard
     /// error. Each term is within ±1, so no extreme or infinite value outweighs the others.
@@ -70,20 +70,21 @@ struct Sample {
     operations: [f64; 2],
 }
 
-/// The changes of all metrics that differ between the sides. `old_name` maps a group's new name to its old name.
+/// Returns the changes in all metrics that differ between the sides. `old_name` maps a group's new name to its old one.
 pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> String) -> Vec<Shift> {
-    let mut all: BTreeMap<&OperationSubset, BTreeMap<&Metric, Vec<Sample>>> = BTreeMap::new();
+    let mut by_subset: BTreeMap<&OperationSubset, BTreeMap<&Metric, Vec<Sample>>> = BTreeMap::new();
     for [old, new] in pairs {
-        for (part, of_new) in &new.numbers {
+        for (part, new_values) in &new.numbers {
             let old_part = OperationSubset { clients: part.clients.as_deref().map(old_name), ..part.clone() };
-            let Some(of_old) = old.numbers.get(&old_part) else { continue };
-            let operations = [of_old, of_new].map(|all| number(all, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
-            let samples = all.entry(part).or_default();
-            let only_new = of_new.iter().filter(|(metric, _)| number(of_old, metric).is_none());
-            for (metric, _) in of_old.iter().chain(only_new) {
+            let Some(old_values) = old.numbers.get(&old_part) else { continue };
+            let operations =
+                [old_values, new_values].map(|values| number(values, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
+            let samples = by_subset.entry(part).or_default();
+            let only_new = new_values.iter().filter(|(metric, _)| number(old_values, metric).is_none());
+            for (metric, _) in old_values.iter().chain(only_new) {
                 let samples = samples.entry(metric).or_default();
                 if let (Some(before), Some(after)) =
-                    (compared_value(old, of_old, metric), compared_value(new, of_new, metric))
+                    (compared_value(old, old_values, metric), compared_value(new, new_values, metric))
                 {
                     samples.push(Sample { seed: new.seed, values: [before, after], operations });
                 }
@@ -92,7 +93,7 @@ pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> Strin
     }
 
     let mut shifts = Vec::new();
-    for (part, by_metric) in &all {
+    for (part, by_metric) in &by_subset {
         for (metric, samples) in by_metric {
             shifts.extend(Shift::from_samples(metric, part, samples));
         }
@@ -100,18 +101,18 @@ pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> Strin
     shifts
 }
 
-/// The value of a metric in a part of a run. A cost is zero where its mechanism is off, or had nothing to do.
-fn compared_value(run: &StoredRun, part_numbers: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
-    let value = number(part_numbers, metric);
+/// Returns a metric's value in one subset of a run. A cost is zero if its mechanism was off or idle.
+fn compared_value(run: &StoredRun, subset_values: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
+    let value = number(subset_values, metric);
     if value.is_some() || metric.direction() != Direction::Descriptive {
         return value;
     }
-    let absence = absence(metric, &|needed| run.record.0.number(needed), &|needed| number(part_numbers, needed));
+    let absence = absence(metric, &|needed| run.record.0.number(needed), &|needed| number(subset_values, needed));
     absence.map(|_| 0.0)
 }
 
 fn number(numbers: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
-    numbers.binary_search_by(|(listed, _)| listed.cmp(metric)).ok().map(|at| numbers[at].1)
+    numbers.binary_search_by(|(candidate, _)| candidate.cmp(metric)).ok().map(|index| numbers[index].1)
 }
 
 /// Transforms `[old, new]` so that the second value is greater if the new side is worse. A success rate becomes a
@@ -124,7 +125,7 @@ fn badness(metric: &Metric, [old, new]: [f64; 2]) -> [f64; 2] {
     }
 }
 
-/// The difference that is too small to mean anything.
+/// Returns the largest difference that is considered negligible.
 fn resolution(metric: &Metric) -> f64 {
     match (metric.unit(), metric.narrowing()) {
         (Unit::Ms, Narrowing::Client | Narrowing::Node) => LATENCY_RESOLUTION_MS,
@@ -139,7 +140,7 @@ impl Sample {
         match (old.is_finite(), new.is_finite()) {
             // Adding one event to each side makes a change from 0 to 1 weigh less than one from 0 to 100.
             (true, true) => (new - old) / (new + old + 2.0 * self.one_event(metric)),
-            (has_ended, ends) => f64::from(has_ended) - f64::from(ends),
+            (old_ended, new_ended) => f64::from(old_ended) - f64::from(new_ended),
         }
     }
 
@@ -159,16 +160,18 @@ impl Shift {
         }
         let differences: Vec<_> = samples.iter().map(|sample| sample.difference(metric)).collect();
         let (mean, error) = mean_and_error(&differences);
-        let worst = samples.iter().zip(&differences).rev().max_by(|left, other| left.1.total_cmp(other.1))?;
-        let ended = [0, 1].map(|side| {
+        let worst = samples.iter().zip(&differences).rev().max_by(|a, b| a.1.total_cmp(b.1))?;
+        let finite_values = [0, 1].map(|side| {
             samples.iter().map(|sample| sample.values[side]).filter(|value| value.is_finite()).collect::<Vec<_>>()
         });
         Some(Shift {
             metric: metric.clone(),
             part: part.clone(),
             pairs: samples.len(),
-            means: ended.each_ref().map(|all| (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)),
-            never_ended: ended.map(|all| samples.len() - all.len()),
+            means: finite_values
+                .each_ref()
+                .map(|values| (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)),
+            never_ended: finite_values.map(|values| samples.len() - values.len()),
             operations: [0, 1]
                 .map(|side| samples.iter().map(|sample| sample.operations[side]).sum::<f64>() / samples.len() as f64),
             mean,
@@ -177,19 +180,19 @@ impl Shift {
         })
     }
 
-    /// The factor by which the metric moved in the direction of `mean`. For a count, this is the smaller of the factors
-    /// in total and per operation.
+    /// Returns the factor by which the metric changed in the direction of `mean`. For a count, this is the smaller of
+    /// the total and per-operation factors.
     pub fn factor(&self) -> f64 {
-        let (less, more) = if self.mean > 0.0 { (0, 1) } else { (1, 0) };
-        if self.never_ended[more] > self.never_ended[less] {
+        let (better, worse) = if self.mean > 0.0 { (0, 1) } else { (1, 0) };
+        if self.never_ended[worse] > self.never_ended[better] {
             return f64::INFINITY;
         }
         let [Some(old), Some(new)] = self.means else { return 1.0 };
         let values = badness(&self.metric, [old, new]);
-        let for_each_operation = self.operations[less].max(1.0) / self.operations[more].max(1.0);
-        match values[more] / values[less] {
-            _ if values[more] - values[less] <= resolution(&self.metric) => 1.0,
-            factor if self.metric.is_whole() => factor * for_each_operation.min(1.0),
+        let ops_ratio = self.operations[better].max(1.0) / self.operations[worse].max(1.0);
+        match values[worse] / values[better] {
+            _ if values[worse] - values[better] <= resolution(&self.metric) => 1.0,
+            factor if self.metric.is_whole() => factor * ops_ratio.min(1.0),
             factor => factor,
         }
     }

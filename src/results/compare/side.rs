@@ -1,4 +1,4 @@
-//! One side of a comparison: its settings and their runs, from stored results.
+//! Loads the settings and runs of one side of a comparison from stored results.
 
 use super::shifts;
 use std::collections::BTreeMap;
@@ -26,13 +26,13 @@ pub(crate) struct Side<'a> {
     pub(super) journal: Option<FinishedJournal<'a>>,
     /// The stored scenario, with its data files.
     source: &'a dyn Source,
-    /// The rows of `runs.csv` by setting.
+    /// The rows of `runs.csv`, keyed by setting.
     rows: BTreeMap<usize, Vec<reader::Row<'a>>>,
 }
 
 pub(super) struct StoredSetting {
     pub number: usize,
-    /// Its value on each axis, whatever their order.
+    /// The value on each axis, independent of axis order.
     pub values: BTreeMap<String, String>,
     pub name: String,
     /// `None` if this build cannot read the stored scenario.
@@ -41,44 +41,44 @@ pub(super) struct StoredSetting {
     pub notices: Vec<Notice>,
 }
 
-/// The scenario of each setting, if it can be read, by the labels of its values.
+/// Maps the axis labels of each setting to its scenario, if readable.
 type SpecsByLabels = BTreeMap<Vec<String>, Option<Spec>>;
 
 impl StoredSetting {
-    /// Takes its scenario out of `specs`.
+    /// Creates a setting, removing its scenario from `specs`.
     fn new(
         number: usize,
         values: &[(String, String)],
         specs: &mut SpecsByLabels,
-        stored: &[PropertyGuarantee],
+        stored_guarantees: &[PropertyGuarantee],
         notices: Vec<Notice>,
     ) -> StoredSetting {
         let labels: Vec<_> = values.iter().map(|(_, label)| label.clone()).collect();
         let spec = specs.remove(&labels).flatten();
-        // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
+        // Derive both sides' guarantees with this build's rules, so that a corrected rule does not look like a change.
         let mut guarantees = match &spec {
             Some(spec) => guarantees(spec),
-            None => stored.to_vec(),
+            None => stored_guarantees.to_vec(),
         };
         withdraw(&mut guarantees, &|property| {
-            stored.iter().any(|guarantee| guarantee.is_withdrawn() && guarantee.property == property.name())
+            stored_guarantees.iter().any(|guarantee| guarantee.is_withdrawn() && guarantee.property == property.name())
         });
 
-        let mut words = Vec::new();
+        let mut name_parts = Vec::new();
         for (axis, value) in values {
-            words.push(if axis == DRILL { value.clone() } else { format!("{}={value}", written_name(axis)) });
+            name_parts.push(if axis == DRILL { value.clone() } else { format!("{}={value}", written_name(axis)) });
         }
         StoredSetting {
             number,
             values: values.iter().cloned().collect(),
-            name: words.join(" "),
+            name: name_parts.join(" "),
             spec,
             guarantees,
             notices,
         }
     }
 
-    /// Whether the results have no copy of a trace that it replays.
+    /// Returns whether the setting replays a trace that the results have no copy of.
     pub fn lacks_a_trace(&self) -> bool {
         self.spec.iter().flat_map(|spec| &spec.clients).any(|group| group.is_trace() && group.trace().is_none())
     }
@@ -98,12 +98,12 @@ impl<'a> Side<'a> {
         Ok(Side { files, journal, source, rows })
     }
 
-    /// Whether its settings are drills, or other cases.
+    /// Returns whether the settings are cases, such as drills.
     pub(super) fn has_cases(&self) -> bool {
         matches!(self.files, Results::Sweep(sweep) if sweep.values.has_cases())
     }
 
-    /// The settings that have runs.
+    /// Returns the settings that have runs.
     pub(super) fn settings(&self, reads_traces: bool) -> Vec<StoredSetting> {
         let mut specs = self.specs(reads_traces);
         match self.files {
@@ -115,7 +115,7 @@ impl<'a> Side<'a> {
                 let sweep = &sweep.values;
                 let mut settings = Vec::new();
                 for stored in sweep.settings.iter().filter(|stored| self.rows.contains_key(&stored.setting)) {
-                    // The notices of the whole sweep are those of its setting, if it has only one.
+                    // A sweep with a single setting stores its notices at the top level.
                     let notices = if sweep.settings.len() == 1 { &sweep.notices } else { &stored.notices };
                     let notices = sweep.typed(notices);
                     settings.push(StoredSetting::new(
@@ -134,47 +134,42 @@ impl<'a> Side<'a> {
     fn specs(&self, reads_traces: bool) -> SpecsByLabels {
         let mut specs = SpecsByLabels::new();
         let Ok(draft) = Draft::read(self.source, self.files.manifest().overrides()) else { return specs };
-        let mut data = Files::default();
+        let mut data_files = Files::default();
         for (labels, setting) in draft.combinations() {
-            let spec = if reads_traces { setting.with_traces(&mut data) } else { setting.with_defaults() };
+            let spec = if reads_traces { setting.with_traces(&mut data_files) } else { setting.with_defaults() };
             specs.insert(labels, spec);
         }
         specs
     }
 
-    /// The number of runs in which the simulator or a policy failed. They have no numbers.
+    /// Returns the number of runs in which the simulator or a policy failed. Such runs have no metrics.
     pub(super) fn failed_runs(&self) -> usize {
         if let Results::Sweep(sweep) = self.files { sweep.values.failed.len() } else { 0 }
     }
 
-    /// The runs of a setting, by seed.
+    /// Returns the runs of a setting, sorted by seed.
     pub(super) fn runs(&self, setting: usize) -> Result<Vec<StoredRun>, StoredError> {
         if let Results::Run(run) = self.files {
-            // Among the compared metrics, null always means a time that was never reached.
-            let number =
+            // Among the compared metrics, null always means a duration that never ended.
+            let metric_value =
                 |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.number().unwrap_or(f64::INFINITY));
-            return Ok(vec![StoredRun::from_metrics(run.values.seed, &run.values.digest, &number)]);
+            return Ok(vec![StoredRun::from_metrics(run.values.seed, &run.values.digest, &metric_value)]);
         }
 
         let rows = self.rows.get(&setting).into_iter().flatten();
         let Some(journal) = &self.journal else {
             let columns: Vec<_> = Metric::all().into_iter().map(|metric| (metric.column(), metric)).collect();
-            return Ok(rows.map(|cells| run_from_table(cells, &columns)).collect());
+            return Ok(rows.map(|row| run_from_table(row, &columns)).collect());
         };
         let mut runs = Vec::new();
-        for cells in rows {
-            let seed = cells.text("seed").parse().unwrap_or(0);
-            runs.push(StoredRun::from_record(
-                seed,
-                cells.text("digest"),
-                journal.run(setting, seed)?,
-                self.has_cases(),
-            ));
+        for row in rows {
+            let seed = row.text("seed").parse().unwrap_or(0);
+            runs.push(StoredRun::from_record(seed, row.text("digest"), journal.run(setting, seed)?, self.has_cases()));
         }
         Ok(runs)
     }
 
-    /// A quantile of the answered operations in all whole runs of a setting, in milliseconds.
+    /// Returns a latency quantile of successful operations, in milliseconds, over all whole runs of a setting.
     pub(super) fn quantile(&self, setting: usize, op: OpClass, q: f64) -> Option<f64> {
         let table = match self.files {
             Results::Run(run) => &run.latency,
@@ -185,7 +180,7 @@ impl<'a> Side<'a> {
             .number("latency_ms")
     }
 
-    /// The command that repeats a run from the stored scenario.
+    /// Returns the command that replays a run from the stored scenario.
     pub(super) fn replay(&self, setting: usize, seed: u64) -> String {
         let has_axes = matches!(self.files, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
         command::replay(self.files.path(), self.files.manifest(), has_axes.then_some(setting), seed)
@@ -199,17 +194,17 @@ impl<'a> Side<'a> {
     }
 }
 
-/// What a row of `runs.csv` tells of a run, for results without a journal.
-fn run_from_table(cells: &reader::Row<'_>, columns: &[(String, Metric)]) -> StoredRun {
+/// Builds a run from a row of `runs.csv`, for results without a journal.
+fn run_from_table(csv_row: &reader::Row<'_>, columns: &[(String, Metric)]) -> StoredRun {
     let mut row = Row::default();
     for (column, metric) in columns {
-        let Some(number) = cells.number(column) else { continue };
+        let Some(number) = csv_row.number(column) else { continue };
         let value = if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never };
         row.columns.push((metric.clone(), value));
     }
 
-    let seed = cells.text("seed").parse().unwrap_or(0);
-    let mut run = StoredRun::from_metrics(seed, cells.text("digest"), &|metric| cells.number(&metric.column()));
+    let seed = csv_row.text("seed").parse().unwrap_or(0);
+    let mut run = StoredRun::from_metrics(seed, csv_row.text("digest"), &|metric| csv_row.number(&metric.column()));
     run.numbers = shifts::numbers(&row);
     run.record = (row, Default::default()).into();
     run

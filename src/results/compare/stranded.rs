@@ -9,7 +9,7 @@ use crate::check::Property;
 use crate::measure::humanize::pluralize;
 use crate::measure::{Metric, MetricValue};
 
-/// If only one side has counted stranded writes, removes them from its lost writes. Returns a note if there were any.
+/// If only one side counted stranded writes, removes them from its lost writes. Returns a note if there were any.
 pub(super) fn exclude_if_one_sided(runs: &mut [Vec<StoredRun>; 2]) -> Option<String> {
     let predates_metric =
         |run: &StoredRun| run.stranded.is_none() && run.harms.contains_key(&CheckHarmKind::LostWrites);

@@ -1,4 +1,4 @@
-//! The rule on runs with known values, and its error rates on resamples of simulated runs.
+//! Tests the verdicts on runs with known values, and their error rates on resampled simulations.
 
 use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
 use super::conditions::Conditions;
@@ -12,7 +12,7 @@ use crate::campaign::statistics::estimate::Events;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::results::reader::Results;
 
-/// Runs that each lost one of `counts` writes out of `operations`.
+/// Returns one run per entry of `counts`, which lost that many of its `operations` writes.
 fn losing(first_seed: u64, counts: &[u64], operations: u64) -> Vec<StoredRun> {
     let run = |(&count, seed)| StoredRun {
         seed,
@@ -28,7 +28,7 @@ fn row(old: &[StoredRun], new: &[StoredRun], are_drills: bool) -> Change {
 
 fn judged(mut table: Vec<Measurement>) -> Vec<Change> {
     rule::judge(table.iter_mut().collect(), 0.05);
-    table.into_iter().map(|measured| measured.row).collect()
+    table.into_iter().map(|measurement| measurement.row).collect()
 }
 
 #[test]
@@ -46,14 +46,15 @@ fn equal_seeds_are_paired_first_and_the_rest_in_order() {
 
 #[test]
 fn a_loss_in_a_run_without_a_partner_is_not_overlooked() {
-    let found = row(&losing(1, &[0; 5], 1_000), &losing(1, &[0, 0, 0, 0, 0, 0, 1], 1_000), false);
-    assert_eq!((found.verdict, found.worst_seed), (Undecided, Some(7)));
+    let change = row(&losing(1, &[0; 5], 1_000), &losing(1, &[0, 0, 0, 0, 0, 0, 1], 1_000), false);
+    assert_eq!((change.verdict, change.worst_seed), (Undecided, Some(7)));
 }
 
-/// 17 of 20 against 16 of 80 would be clear, but the row has 17 against 16.
+/// 17 of 20 against 16 of 80 would be significant, but the paired runs have 17 against 16.
 #[test]
 fn unpaired_seeds_do_not_make_equal_pairs_worse() {
-    let harmed = |runs: u64, all: u64| losing(1, &(0..all).map(|run| u64::from(run < runs)).collect::<Vec<_>>(), 1_000);
+    let harmed =
+        |runs: u64, total: u64| losing(1, &(0..total).map(|run| u64::from(run < runs)).collect::<Vec<_>>(), 1_000);
     assert_eq!(row(&harmed(16, 80), &harmed(17, 20), false).verdict, NoChangeSeen);
 }
 
@@ -92,13 +93,13 @@ fn a_newly_appearing_harm_is_never_reported_as_no_change() {
 #[test]
 fn a_longer_drill_does_not_dilute_its_harms() {
     let (old, new) = (losing(1, &[10; 5], 1_000), losing(1, &[20; 5], 9_000));
-    let found = row(&old, &new, true);
-    assert_eq!((found.verdict, found.old, found.new), (Worse, Some(0.002), Some(0.004)));
+    let change = row(&old, &new, true);
+    assert_eq!((change.verdict, change.old, change.new), (Worse, Some(0.002), Some(0.004)));
     assert_eq!(row(&old, &new, false).verdict, Better);
     assert_eq!(row(&new, &old, true).verdict, NoChangeSeen, "nor does a shorter one gain");
 }
 
-/// The runs of a scenario of `tests/data/compare`, with one field set.
+/// Simulates a scenario from `tests/data/compare` with one field overridden.
 fn simulated(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<StoredRun> {
     let scenario =
         crate::Scenario::load(format!("{}/tests/data/compare/{name}.json", env!("CARGO_MANIFEST_DIR"))).unwrap();
@@ -109,21 +110,21 @@ fn simulated(name: &str, (path, value): (&str, &str), seeds: u64) -> Vec<StoredR
     Side::new(&files, Some(&journal), &crate::scenario::source::Memory::default()).unwrap().runs(0).unwrap()
 }
 
-/// The percentages of tables that are worse and undecided. The two sides of a setting get different seeds.
+/// Returns the percentages of tables that are worse and undecided. The two sides of a setting get different seeds.
 fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64; 2] {
-    let mut draws = Stream::new(1, Purpose::Merge, 0);
+    let mut rng = Stream::new(1, Purpose::Merge, 0);
     // None of these scenarios settles.
     let conditions = Conditions { settle: Some(Default::default()), ..Conditions::default() };
     let mut tiers = |sides: &[&[StoredRun]; 2]| {
         let mut order = Vec::from_iter(0..sides[0].len());
-        draws.shuffle(&mut order);
+        rng.shuffle(&mut order);
         let [old, new] = [0, 1].map(|side| {
-            let drawn = BTreeSet::from_iter(&order[side * seeds..][..seeds]);
-            drawn.into_iter().map(|at| sides[side][*at].clone()).collect::<Vec<_>>()
+            let sampled = BTreeSet::from_iter(&order[side * seeds..][..seeds]);
+            sampled.into_iter().map(|index| sides[side][*index].clone()).collect::<Vec<_>>()
         });
         let pairs = Pairs::new(&old, &new, false);
         let harms = pairs.harms_and_recovery().into_iter();
-        let harms = harms.filter(|measured| measured.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
+        let harms = harms.filter(|measurement| measurement.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
         (harms.chain(pairs.latencies()).collect::<Vec<_>>(), SecondTier::from_pairs(&pairs, &conditions, false, 0.05))
     };
     let table = |_| {
@@ -133,8 +134,9 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
         judged(first.into_iter().flatten().collect()).into_iter().chain(second).map(|row| row.verdict).min()
     };
     let verdicts: Vec<_> = (0..resamples).flat_map(table).collect();
-    [Worse, Undecided]
-        .map(|wanted| 100.0 * verdicts.iter().filter(|verdict| **verdict == wanted).count() as f64 / resamples as f64)
+    [Worse, Undecided].map(|expected| {
+        100.0 * verdicts.iter().filter(|verdict| **verdict == expected).count() as f64 / resamples as f64
+    })
 }
 
 const READ: &str = "cluster.storage.read.exponential.mean";
@@ -144,14 +146,14 @@ const COPIES: &str = "cluster.replication.n";
 #[test]
 #[ignore = "slow"]
 fn an_unchanged_table_is_worse_in_at_most_5_percent() {
-    let all = [
+    let scenarios = [
         simulated("calm", (READ, "2ms"), 60),
         simulated("storm", (RETRIES, "3"), 60),
         simulated("loss", (COPIES, "1"), 60),
     ];
-    let [worse, _] = rates(&all.each_ref().map(|runs| [&runs[..]; 2]), 10, 200);
+    let [worse, _] = rates(&scenarios.each_ref().map(|runs| [&runs[..]; 2]), 10, 200);
     assert!(worse <= 5.0, "{worse} %");
-    let [_, undecided] = rates(&[[&all[0][..]; 2]], 10, 200);
+    let [_, undecided] = rates(&[[&scenarios[0][..]; 2]], 10, 200);
     assert!(undecided <= 5.0, "calm is undecided in {undecided} %");
 }
 

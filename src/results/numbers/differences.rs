@@ -1,25 +1,25 @@
-//! The differences between neighbouring settings that `differences.csv` has, paired by seed.
+//! Reads `differences.csv`, which has the differences between neighbouring settings, paired by seed.
 
 use std::collections::BTreeMap;
 
 use super::{Cell, Files, Numbers, Statistic};
 
-/// A setting, the one that it is compared with, the median difference of their runs, and the ends of its interval.
+/// `(setting, baseline setting, median difference, interval low, interval high)`.
 type Paired = (usize, usize, f64, f64, f64);
 
-/// By the name of the metric's column.
+/// The paired differences, keyed by the metric's column name.
 pub(crate) struct Differences<'a>(BTreeMap<&'a str, Vec<Paired>>);
 
 impl<'a> Numbers<'a> {
     pub fn differences(&self) -> Differences<'a> {
-        let mut all: BTreeMap<&str, Vec<Paired>> = BTreeMap::new();
+        let mut by_metric: BTreeMap<&str, Vec<Paired>> = BTreeMap::new();
         if let Files::Sweep(sweep) = self.files {
             let columns = ["setting", "versus", "difference", "low", "high"].map(|name| sweep.differences.index(name));
             for row in sweep.differences.rows() {
                 if let [Some(setting), Some(versus), Some(value), Some(low), Some(high)] =
-                    columns.map(|at| row.number_at(at?))
+                    columns.map(|index| row.number_at(index?))
                 {
-                    all.entry(row.text("metric")).or_default().push((
+                    by_metric.entry(row.text("metric")).or_default().push((
                         setting as usize,
                         versus as usize,
                         value,
@@ -29,14 +29,15 @@ impl<'a> Numbers<'a> {
                 }
             }
         }
-        Differences(all)
+        Differences(by_metric)
     }
 }
 
 impl Differences<'_> {
-    /// Those of a column that fit its cells. Typical runs may differ in another way than all runs together do.
+    /// Returns the differences of a column that agree with its cells. The median difference may disagree with the
+    /// pooled one.
     pub fn agreeing(&self, column: &str, cells: &[Cell]) -> Vec<Paired> {
-        // Files have six decimals.
+        // Files store six decimals.
         const ROUNDING: f64 = 2e-6;
         let agrees = |&(setting, versus, _, low, high): &Paired| {
             let (cell, other) = cells.get(setting).zip(cells.get(versus))?;

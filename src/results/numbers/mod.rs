@@ -1,4 +1,4 @@
-//! Looks up any metric in stored results by name. For a metric that the results lack, the error says how to record it.
+//! Looks up metrics in stored results by name. If a metric was not stored, the error explains how to record it.
 
 mod differences;
 pub(super) mod distributions;
@@ -40,10 +40,10 @@ use std::rc::Rc;
 pub(crate) use tails::SLOWER_OPERATIONS_MIN;
 use write::TidyTable;
 
-/// Why stored results give no answer.
+/// An error from querying stored results.
 #[derive(Debug)]
 pub(crate) enum Unanswered {
-    /// The name is wrong, or its number was not stored.
+    /// The name is invalid, or the metric was not stored.
     Input(InputError),
     Unreadable(StoredError),
 }
@@ -88,30 +88,31 @@ impl<'a> From<&'a Results> for Files<'a> {
     }
 }
 
+/// Answers metric queries from the stored results of a run or sweep.
 pub(crate) struct Numbers<'a> {
     manifest: &'a ManifestFile,
     store: &'a Store,
     pub files: Files<'a>,
     pub parts: Parts,
     steps: steps::Steps,
-    /// The field `series` of the stored scenario.
+    /// The `series` field of the stored scenario.
     written_series: Vec<String>,
     /// Whether the stored scenario can be run in place: it needs no data files, and has no comments, which a `.json`
     /// file must not have.
     is_self_contained: bool,
-    /// Whether the faults and settings of a single run were drawn, so that the stored scenario lacks them.
+    /// Whether a single run's faults and settings were randomly generated, so that the stored scenario lacks them.
     pub has_chaos: bool,
     pub rule: Rule,
-    /// Whether the interval of a mean is its 95 % confidence interval instead of the range of the seeds.
+    /// Whether the interval of a mean is its 95 % confidence interval rather than the range across seeds.
     pub has_mean_intervals: bool,
-    /// The numbers that [`Numbers::prepare`] has reduced, by setting.
+    /// The cells cached by `preload`, one per setting.
     prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,
     rows: Vec<Vec<(&'a str, Row<'a>)>>,
-    /// The columns of a sweep's tables, once they were asked for.
+    /// A cache of the columns read from a sweep's tables.
     columns: RefCell<BTreeMap<(String, String), BySetting>>,
 }
 
-/// A cell for each setting.
+/// One cell per setting.
 type BySetting = Rc<[Cell]>;
 
 impl<'a> Numbers<'a> {
@@ -133,14 +134,15 @@ impl<'a> Numbers<'a> {
             has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
-        // The manifest does not name `--chaos`, but its hash covers what was drawn.
+        // The manifest does not record `--chaos`, but its hash covers the generated values.
         let hash = u128::from_str_radix(&manifest.scenario_hash, 16).unwrap_or_default();
         let has_chaos = matches!(files, Files::Run(_)) && draft.is_ok_and(|draft| !draft.has_hash(hash));
         parts.is_disturbed |= has_chaos;
         let is_self_contained =
             manifest.data.is_none() && !has_references && serde_json::from_str::<serde_json::Value>(text).is_ok();
         if let Files::Sweep(sweep) = files {
-            // Every run with totals has this metric. The format does not tell, because old shards can be merged.
+            // Every run with totals has this metric. The format version is not enough, because old shards can be
+            // merged.
             parts.lacks_totals = !sweep.runs.has(&Metric::SuspicionsAfterFault.column());
             if parts.nodes.is_empty() {
                 parts.add_windows(sweep.windows.rows().map(|row| row.text("window")));
@@ -166,7 +168,7 @@ impl<'a> Numbers<'a> {
         }
     }
 
-    /// The name of each axis and the value on it, by setting.
+    /// Returns the `(axis, value)` pairs of each setting.
     pub fn settings(&self) -> Vec<&'a [(String, String)]> {
         match self.files {
             Files::Run(run) => vec![&run.values.setting.0],
@@ -178,8 +180,8 @@ impl<'a> Numbers<'a> {
         self.manifest.files.get(file).is_some() || self.store.has(file)
     }
 
-    /// The values of each query in all runs. A query without data gives an empty slice, and one that was not stored is
-    /// an error.
+    /// Returns the values of each query in all runs. A query without data gives an empty slice, and one that was not
+    /// stored is an error.
     pub fn slices(&self, queries: &[Query]) -> Result<Vec<Slice>, Unanswered> {
         queries.iter().try_for_each(|query| self.parts.check(query))?;
         let slices = self.gather(queries)?;
@@ -187,20 +189,20 @@ impl<'a> Numbers<'a> {
         Ok(slices)
     }
 
-    /// The columns for `--show`. Of a topic, the results may lack all numbers but one.
+    /// Builds the columns for `--show`. A topic needs only one of its metrics to be stored.
     pub fn asked_columns(&self, names: &[ShownName]) -> Result<Vec<Column>, Unanswered> {
         let mut slices = Vec::new();
-        let mut named = Vec::new();
+        let mut queries_by_name = Vec::new();
         for name in names {
-            let mut gathered = self.gather(&name.queries(&self.parts)?)?;
-            if gathered.iter().any(|slice| self.was_measured(slice)) {
-                gathered.retain(|slice| self.was_measured(slice));
+            let mut name_slices = self.gather(&name.queries(&self.parts)?)?;
+            if name_slices.iter().any(|slice| self.was_measured(slice)) {
+                name_slices.retain(|slice| self.was_measured(slice));
             }
-            named.push(gathered.iter().map(|slice| slice.query.clone()).collect());
-            slices.extend(gathered);
+            queries_by_name.push(name_slices.iter().map(|slice| slice.query.clone()).collect());
+            slices.extend(name_slices);
         }
         self.check_measured(&slices)?;
-        Ok(asked::without_idle(slices.iter().map(Column::of_slice).collect(), &named))
+        Ok(asked::without_idle(slices.iter().map(Column::of_slice).collect(), &queries_by_name))
     }
 
     fn was_measured(&self, slice: &Slice) -> bool {
@@ -208,34 +210,34 @@ impl<'a> Numbers<'a> {
         let is_current = manifest.format() >= 10
             && manifest.merged_by.is_none()
             && (matches!(self.files, Files::Run(_)) || self.store.has(FINISHED));
-        // Shards, and the runs that a sweep takes over, may differ in what they were asked to record.
+        // Shards, and runs that a sweep reuses, may have been asked to record different metrics.
         slice.is_in_some_runs && !slice.is_missing_in_some_runs
             || self.parts.stores(&slice.query) && (is_current || slice.is_stored())
             || manifest.recorded.contains(&slice.stored.to_string())
     }
 
     fn check_measured(&self, slices: &[Slice]) -> Result<(), InputError> {
-        let Some(lacking) = slices.iter().find(|slice| !self.was_measured(slice)) else { return Ok(()) };
-        let further = slices.iter().filter(|slice| !self.was_measured(slice) || !self.parts.stores(&slice.query));
-        let further: Vec<_> = further.map(|slice| slice.query.clone()).collect();
-        Err(self.not_stored_error(&format!("`{}`", lacking.query), &show_options(&further)))
+        let Some(missing) = slices.iter().find(|slice| !self.was_measured(slice)) else { return Ok(()) };
+        let to_record = slices.iter().filter(|slice| !self.was_measured(slice) || !self.parts.stores(&slice.query));
+        let to_record: Vec<_> = to_record.map(|slice| slice.query.clone()).collect();
+        Err(self.not_stored_error(&format!("`{}`", missing.query), &show_options(&to_record)))
     }
 
-    /// The samples behind each of these statistics, by setting.
+    /// Returns the samples underlying each of these statistics, by setting.
     pub fn samples(&self, queries: &[Query]) -> Result<BTreeMap<Query, Vec<Samples>>, Unanswered> {
         let mut samples = BTreeMap::new();
         for slice in self.slices(queries)? {
             let Some(pooled) = slice.settings.iter().map(pooled_samples).collect() else {
-                let what = format!("the histogram of `{}`", slice.query).replacen(".p99", "", 1);
-                return Err(self.not_stored_error(&what, &show_options(queries)).into());
+                let description = format!("the histogram of `{}`", slice.query).replacen(".p99", "", 1);
+                return Err(self.not_stored_error(&description, &show_options(queries)).into());
             };
             samples.insert(slice.query, pooled);
         }
         Ok(samples)
     }
 
-    /// Reduces numbers for [`Numbers::cell`] in one pass over the runs. If those cannot be read, the tables of medians
-    /// still serve the standard figures.
+    /// Computes the cells for [`Self::cell`] in one pass over the runs. If the runs cannot be read, falls back to the
+    /// stored medians, which suffice for the standard figures.
     pub fn prepare(&self, queries: impl IntoIterator<Item = Query>) {
         let mut prepared = self.prepared.borrow_mut();
         let queries: Vec<_> = queries.into_iter().filter(|query| !prepared.contains_key(query)).collect();
@@ -243,7 +245,7 @@ impl<'a> Numbers<'a> {
         prepared.extend(slices.iter().map(|slice| (slice.query.clone(), self.cells(slice))));
     }
 
-    /// The cell of each setting.
+    /// Reduces a slice to one cell per setting.
     pub fn cells(&self, slice: &Slice) -> Vec<Cell> {
         let mut cells = slice.cells(self.rule);
         if self.has_mean_intervals && cells.iter().all(|cell| cell.statistic == Statistic::Mean) {
@@ -263,7 +265,7 @@ impl<'a> Numbers<'a> {
             .collect()
     }
 
-    /// A number that runs store unasked, in one setting.
+    /// Returns one setting's cell for a metric that runs store by default.
     pub fn cell(&self, query: &Query, setting: usize) -> Cell {
         if !self.prepared.borrow().contains_key(query) {
             self.prepare([query.clone()]);
@@ -286,7 +288,7 @@ impl<'a> Numbers<'a> {
         Ok(self.with_stored_medians(slices))
     }
 
-    /// Gives a number that no run has its medians from `summary.csv` or `windows.csv`.
+    /// Fills the slices that no run has data for with the medians from `summary.csv` or `windows.csv`.
     fn with_stored_medians(&self, mut slices: Vec<Slice>) -> Vec<Slice> {
         for slice in slices.iter_mut().filter(|slice| !slice.is_in_some_runs) {
             let Query { metric, narrow: Narrow { window, client: None, nodes: None, step: None } } = &slice.stored
@@ -301,32 +303,33 @@ impl<'a> Numbers<'a> {
         slices
     }
 
-    /// An error that says `what` was not stored, with the command that would store it using the additional `options`.
-    pub fn not_stored_error(&self, what: &str, options: &str) -> InputError {
-        let which = if self.manifest.has_current_format() {
+    /// Returns an error saying that `subject` was not stored, with a command that stores it by adding `options`.
+    pub fn not_stored_error(&self, subject: &str, options: &str) -> InputError {
+        let results_label = if self.manifest.has_current_format() {
             "these results".into()
         } else {
             format!("results of {}", self.manifest.build())
         };
-        InputError::new(format!("{which} lack {what}")).hint(format!("to store it: {}", self.command(options)))
+        InputError::new(format!("{results_label} lack {subject}"))
+            .hint(format!("to store it: {}", self.command(options)))
     }
 
-    /// The command that simulates the same runs with further options. It leaves these results as they are.
+    /// Returns the command that repeats the runs with additional options, without overwriting these results.
     fn command(&self, options: &str) -> String {
-        let verb = if matches!(self.files, Files::Run(_)) { "run" } else { "sweep" };
+        let subcommand = if matches!(self.files, Files::Run(_)) { "run" } else { "sweep" };
         self.command_for(
-            verb,
+            subcommand,
             self.manifest.overrides().to_vec(),
             self.manifest.seeds_run().unwrap_or_default(),
             options,
         )
     }
 
-    /// The command that simulates the stored scenario with these overrides and seeds, into a new directory.
+    /// Returns the command that simulates the stored scenario with these overrides and seeds into a new directory.
     pub fn command_for(
         &self,
-        verb: &str,
-        mut set: Vec<(String, String)>,
+        subcommand: &str,
+        mut overrides: Vec<(String, String)>,
         (first, last): (u64, u64),
         options: &str,
     ) -> String {
@@ -342,7 +345,7 @@ impl<'a> Numbers<'a> {
             _ => "SCENARIO".into(),
         };
         let out_dirs =
-            directory.iter().flat_map(|path| (1..).map(move |more| format!("{path}{}", "-more".repeat(more))));
+            directory.iter().flat_map(|path| (1..).map(move |count| format!("{path}{}", "-more".repeat(count))));
         let out: String = out_dirs
             .filter(|path| !std::path::Path::new(path).exists())
             .take(1)
@@ -351,19 +354,22 @@ impl<'a> Numbers<'a> {
         // Set the name explicitly, since the stored scenario's file name differs from the original.
         if self.is_self_contained
             && crate::scenario::names::parse_name(name).is_ok()
-            && set.iter().all(|(path, _)| path != "name")
+            && overrides.iter().all(|(path, _)| path != "name")
         {
-            set.push((
+            overrides.push((
                 "name".into(),
                 if name.starts_with(char::is_alphabetic) { name.clone() } else { format!("{name:?}") },
             ));
         }
         let chaos = if self.has_chaos { " --chaos" } else { "" };
         let policies = if manifest.policies.is_empty() { "" } else { " --policies FILE" };
-        format!("dynamo-sim{policies} {verb} {file}{chaos} --seeds {first}..{last}{}{options}{out}", assignments(&set))
+        format!(
+            "dynamo-sim{policies} {subcommand} {file}{chaos} --seeds {first}..{last}{}{options}{out}",
+            assignments(&overrides)
+        )
     }
 
-    /// A CSV table of all stored values of each run, or of all its series.
+    /// Returns a CSV table of each run's stored values or series.
     pub fn table(&self, kind: TidyTable) -> Result<Vec<u8>, StoredError> {
         if kind == TidyTable::Series && self.has(kind.file()) {
             return self.store.bytes(kind.file());
@@ -385,7 +391,7 @@ fn show_options(queries: &[Query]) -> String {
     queries.iter().map(|query| format!(" --show {}", quoted(&query.to_string()))).collect()
 }
 
-/// The samples of all runs of a setting, unless those of a run are not stored.
+/// Pools the samples of all runs of a setting. Returns `None` if any run's samples were not stored.
 fn pooled_samples(setting: &SliceOfSetting) -> Option<Samples> {
     if setting.stored_median.is_some() {
         return None;

@@ -1,4 +1,4 @@
-//! The numbers of each stored run, from whichever files the results have them in.
+//! Reads the metrics of each stored run from whichever files contain them.
 
 use std::collections::BTreeMap;
 use std::io::BufReader;
@@ -19,14 +19,14 @@ use crate::results::outcomes::{Outcome, sources};
 use crate::results::reader::SweepFiles;
 use crate::results::summary::{SummaryOfRun, Value};
 
-/// A callback that receives the setting, the seed, the numbers and the latencies of a run.
+/// A callback that receives a run's setting, seed, metrics and latencies.
 type Visitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
 impl Numbers<'_> {
-    /// What the clients saw, for results of a format that does not store all of it.
+    /// Rebuilds the outcome table, for result formats that do not store all of it.
     pub(in crate::results) fn outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
-        let has_curves = matches!(self.files, Files::Sweep(sweep) if !sweep.values.phases.is_empty());
-        let table = sources::table_of_runs(has_curves, |visit| {
+        let compares_phases = matches!(self.files, Files::Sweep(sweep) if !sweep.values.phases.is_empty());
+        let table = sources::table_of_runs(compares_phases, |visit| {
             self.each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
         })?;
         Ok(sources::as_stored(table))
@@ -34,7 +34,7 @@ impl Numbers<'_> {
 
     pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
-        let corrected = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
+        let upgrade_row = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
         let mut rows = match self.files {
             Files::Sweep(_) if self.store.has(FINISHED) => {
                 let lines = BufReader::new(self.store.reader(FINISHED)?);
@@ -42,7 +42,7 @@ impl Numbers<'_> {
                     &self.store.path_of(FINISHED),
                     lines,
                     &mut |setting, seed, row, latencies| {
-                        visit(setting, seed, &corrected(with_counts_of_clients(row)), &latencies);
+                        visit(setting, seed, &upgrade_row(with_counts_of_clients(row)), &latencies);
                     },
                 );
             }
@@ -53,28 +53,29 @@ impl Numbers<'_> {
                     .into()
             }
         };
-        let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
+        let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
         self.each_line(TidyTable::Slices.file(), &mut |cells| {
-            let &[seed, window, group, region, nodes, step, metric, _, value, ref least @ ..] = cells.get(first..)?
+            let &[seed, window, group, region, nodes, step, metric, _, value, ref lower_bound @ ..] =
+                cells.get(seed_column..)?
             else {
                 return None;
             };
             let row = rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?;
             let Some(query) = query_of(metric, [window, group, region, nodes, step]) else { return Some(()) };
-            match least.first().and_then(|least| least.parse().ok()) {
-                // The other files only say that it has not ended.
-                Some(least) => row.replace(query, MetricValue::AtLeast(least)),
+            match lower_bound.first().and_then(|lower_bound| lower_bound.parse().ok()) {
+                // The other files record only that the duration has not ended.
+                Some(lower_bound) => row.replace(query, MetricValue::AtLeast(lower_bound)),
                 None => row.asked.push((query, value.parse().map_or(MetricValue::TooFewSamples, of_number))),
             }
             Some(())
         })?;
         for ((setting, seed), row) in rows {
-            visit(setting, seed, &corrected(row), &Distributions::default());
+            visit(setting, seed, &upgrade_row(row), &Distributions::default());
         }
         Ok(())
     }
 
-    /// Passes the cells of each row of a table, if it was stored. `read` returns `None` for a row that makes no sense.
+    /// Calls `read` with the cells of each row of `file`, if it was stored. `read` returns `None` for a malformed row.
     pub(super) fn each_line(&self, file: &str, read: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), StoredError> {
         if !self.has(file) {
             return Ok(());
@@ -84,14 +85,14 @@ impl Numbers<'_> {
     }
 }
 
-/// The query that the cells of a table row describe; `None` if this build has no such metric.
+/// Parses the cells of a table row into a query. Returns `None` if this build has no such metric.
 pub(super) fn query_of(metric: &str, [window, group, region, nodes, step]: [&str; 5]) -> Option<Query> {
-    let some = |name: &str| (!name.is_empty()).then(|| name.to_string());
+    let non_empty = |name: &str| (!name.is_empty()).then(|| name.to_string());
     let narrow = Narrow {
-        window: some(window).filter(|name| name != "all"),
-        client: some(group).or(some(region).map(|name| format!("{REGION_PREFIX}{name}"))),
-        nodes: some(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
-        step: some(step),
+        window: non_empty(window).filter(|name| name != "all"),
+        client: non_empty(group).or(non_empty(region).map(|name| format!("{REGION_PREFIX}{name}"))),
+        nodes: non_empty(nodes).map(|nodes| nodes.split(' ').map(String::from).collect()),
+        step: non_empty(step),
     };
     Some(Query { metric: Metric::from_path(metric)?, narrow })
 }
@@ -108,7 +109,7 @@ fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<
     let columns: Vec<_> = columns.iter().filter(|(column, _)| sweep.runs.has(column)).collect();
     let runs = sweep.runs.rows().filter_map(|cells| {
         let values = columns.iter().filter_map(|(column, metric)| {
-            // The file does not tell too few samples from none.
+            // The file does not distinguish too few samples from no data.
             let too_few = || metric.quantile().filter(|q| *q < 1.0).map(|_| MetricValue::TooFewSamples);
             Some(((*metric).clone(), cells.number(column).map(of_number).or_else(too_few)?))
         });
@@ -119,52 +120,55 @@ fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<
 }
 
 fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
-    let during =
-        run.overview.iter().flat_map(|all| &all.clients_during.0).map(|client| (Some("during".into()), client));
-    let of_clients = run.clients.0.iter().map(|client| (None, client)).chain(during);
-    let of_nodes = run.nodes.0.iter().flat_map(|(node, all)| {
+    let during = run
+        .overview
+        .iter()
+        .flat_map(|overview| &overview.clients_during.0)
+        .map(|client| (Some("during".into()), client));
+    let client_values = run.clients.0.iter().map(|client| (None, client)).chain(during);
+    let node_values = run.nodes.0.iter().flat_map(|(node, values)| {
         let narrow = Narrow { nodes: Some(vec![node.clone()]), ..Narrow::default() };
-        summary_values(columns, all)
+        summary_values(columns, values)
             .into_iter()
             .map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
     });
     Row {
         columns: summary_values(columns, &run.metrics),
-        windows: run.windows.0.iter().map(|(name, all)| (name.clone(), summary_values(columns, all))).collect(),
-        parts: of_clients
-            .map(|(window, (name, all))| {
-                (OperationSubset { window, clients: Some(name.clone()) }, summary_values(columns, all))
+        windows: run.windows.0.iter().map(|(name, values)| (name.clone(), summary_values(columns, values))).collect(),
+        parts: client_values
+            .map(|(window, (name, values))| {
+                (OperationSubset { window, clients: Some(name.clone()) }, summary_values(columns, values))
             })
             .collect(),
-        asked: of_nodes.collect(),
+        asked: node_values.collect(),
         unfinished_times: run.unfinished_times.clone(),
         ..Row::default()
     }
 }
 
-fn summary_values(columns: &BTreeMap<String, Metric>, all: &Named<Value>) -> Values {
-    sorted(all.0.iter().filter_map(|(column, value)| {
+fn summary_values(columns: &BTreeMap<String, Metric>, values: &Named<Value>) -> Values {
+    sorted(values.0.iter().filter_map(|(column, value)| {
         let metric = columns.get(column)?.clone();
-        // The file has null both for a time that was never reached and for too few samples.
-        let none = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
+        // The file uses null both for a duration that never ended and for too few samples.
+        let missing = if metric.samples_needed() == 1 && metric.is_of_the_whole_run() {
             MetricValue::Never
         } else {
             MetricValue::TooFewSamples
         };
-        Some((metric, value.number().map_or(none, MetricValue::Number)))
+        Some((metric, value.number().map_or(missing, MetricValue::Number)))
     }))
 }
 
-/// Results before format 12 omit hints and gossip that were still under way when a run ended.
+/// Marks hint and gossip durations that were still in progress at the end of a run, which formats before 12 omit.
 fn with_unfinished_times(mut row: Row) -> Row {
     let pending = Metric::Hints(HintCount::Pending);
     let settle = Narrow { window: Some("settle".into()), ..Narrow::default() };
     let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
-    let has_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
+    let has_split_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
     for (metric, is_unfinished) in [
         (Metric::HintsDrainTime, hints > Some(0.0)),
-        (Metric::GossipConvergenceRounds, has_rings),
-        (Metric::GossipConvergenceTime, has_rings),
+        (Metric::GossipConvergenceRounds, has_split_rings),
+        (Metric::GossipConvergenceTime, has_split_rings),
     ] {
         if is_unfinished {
             row.replace(Query { metric, narrow: Narrow::default() }, MetricValue::Never);
@@ -173,13 +177,13 @@ fn with_unfinished_times(mut row: Row) -> Row {
     row
 }
 
-/// Journals before format 12 have some numbers of groups and regions only as the counts that drills and tables need.
+/// Derives group and region metrics that journals before format 12 store only as the counts for drills and tables.
 fn with_counts_of_clients(mut row: Row) -> Row {
     let groups = row.groups.iter().map(|group| {
         (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
     });
     let regions =
-        row.course.iter().flat_map(|course| &course.regions).filter(|region| !region.name.is_empty()).flat_map(
+        row.course.iter().flat_map(|timeline| &timeline.regions).filter(|region| !region.name.is_empty()).flat_map(
             |region| {
                 region.windows.iter().map(|phase| {
                     let window = Some(phase.window.clone()).filter(|name| name != "all");

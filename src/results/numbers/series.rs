@@ -16,11 +16,11 @@ use crate::results::command::assignments;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::show::custom::check_series;
 
-/// A series in one bucket of one run.
+/// The value of a time series in one bucket of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct SeriesPoint {
-    /// The number of the setting.
+    /// The index of the setting.
     pub setting: usize,
     /// The seed of the run.
     pub seed: u64,
@@ -28,9 +28,9 @@ pub struct SeriesPoint {
     pub at_ms: f64,
     /// The end of the bucket.
     pub to_ms: f64,
-    /// `None` without data, or with too few samples.
+    /// The value, or `None` if there is no data or there are too few samples.
     pub value: Option<f64>,
-    /// The size of the distribution, if the metric is one of its statistics; otherwise 0.
+    /// The sample count if the metric is a statistic of a distribution, and otherwise 0.
     pub samples: u64,
     weight: Option<f64>,
     failed: u64,
@@ -38,12 +38,12 @@ pub struct SeriesPoint {
 }
 
 impl SeriesPoint {
-    /// The operations whose latency it is, failures included.
+    /// Returns the number of operations behind this latency, including failures.
     pub(crate) fn operations(&self, metric: &Metric) -> u64 {
         self.samples + if metric.distribution().is_some_and(Distribution::includes_failures) { 0 } else { self.failed }
     }
 
-    /// Reduces one bucket of the runs of a setting.
+    /// Reduces one bucket across the runs of a setting.
     pub(crate) fn cell(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Cell {
         reduce(
             metric,
@@ -54,15 +54,15 @@ impl SeriesPoint {
 }
 
 fn run_part(metric: &Metric, run: &SeriesPoint) -> RunPart {
-    let none = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
+    let missing = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
     RunPart {
         weight: run.weight,
         failures: Some(Events { count: run.failed, operations: run.operations(metric) }),
-        ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(none, MetricValue::Number))
+        ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(missing, MetricValue::Number))
     }
 }
 
-/// The points of each series, by setting, seed and time.
+/// The points of each series, ordered by setting, seed and time.
 pub(crate) type AllSeries = BTreeMap<Query, Vec<SeriesPoint>>;
 
 impl Numbers<'_> {
@@ -72,7 +72,7 @@ impl Numbers<'_> {
         query
     }
 
-    /// Whether the series of latencies know where operations failed.
+    /// Returns whether the latency series record failed operations.
     pub fn series_have_failures(&self) -> bool {
         self.manifest.format() >= 11 && self.manifest.merged_by.is_none()
     }
@@ -80,34 +80,36 @@ impl Numbers<'_> {
     /// Reads the series for these queries. Fails if any of them was not recorded.
     pub fn series(&self, queries: &[Query]) -> Result<AllSeries, Unanswered> {
         queries.iter().try_for_each(|query| self.parts.check(query).and_then(|()| check_series(query)))?;
-        let mut all = AllSeries::from_iter(queries.iter().map(|query| (self.series_name(query), Vec::new())));
-        let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
+        let mut points_by_query =
+            AllSeries::from_iter(queries.iter().map(|query| (self.series_name(query), Vec::new())));
+        let seed_column = 1 + self.settings().first().map_or(0, |axes| axes.len());
         let mut current = None;
         let mut runs = BTreeSet::new();
         self.each_line(TidyTable::Series.file(), &mut |cells| {
-            let &[seed, group, region, nodes, metric, _, at, to, value, samples, ref later @ ..] =
-                cells.get(first..)?
+            let &[seed, group, region, nodes, metric, _, from, to, value, samples, ref optional @ ..] =
+                cells.get(seed_column..)?
             else {
                 return None;
             };
             let setting = cells[0].parse().ok()?;
             let seed = seed.parse().ok()?;
-            let at_ms = at.parse().ok()?;
+            let at_ms = from.parse().ok()?;
             if at_ms == 0.0 {
                 runs.insert((setting, seed));
                 current = query_of(metric, ["", group, region, nodes, ""]).map(|query| self.series_name(&query));
                 // A run may have recorded one series under two names.
                 current.take_if(|query| {
-                    all.get(query).is_none_or(|points| {
+                    points_by_query.get(query).is_none_or(|points| {
                         points.last().is_some_and(|point| (point.setting, point.seed) == (setting, seed))
                     })
                 });
             }
-            if let Some(points) = current.as_ref().and_then(|query| all.get_mut(query)) {
+            if let Some(points) = current.as_ref().and_then(|query| points_by_query.get_mut(query)) {
                 let to_ms = to.parse().ok()?;
                 let value = value.parse().ok();
                 let samples = samples.parse().unwrap_or(0);
-                let [weight, failed, with_failures_last] = [0, 1, 2].map(|at| later.get(at)?.parse::<f64>().ok());
+                let [weight, failed, with_failures_last] =
+                    [0, 1, 2].map(|index| optional.get(index)?.parse::<f64>().ok());
                 let failed = failed.unwrap_or(0.0) as u64;
                 points.push(SeriesPoint {
                     setting,
@@ -123,7 +125,7 @@ impl Numbers<'_> {
             }
             Some(())
         })?;
-        // In format 10, runs that a sweep took over may have series that the others lack.
+        // In format 10, runs that a sweep reused may have series that the other runs lack.
         let is_partial = |points: &[SeriesPoint]| {
             let mut settings = points.chunk_by(|point, next| point.setting == next.setting);
             settings.any(|setting_points| {
@@ -131,44 +133,45 @@ impl Numbers<'_> {
                     < runs.range((setting_points[0].setting, 0)..=(setting_points[0].setting, u64::MAX)).count()
             })
         };
-        let lacking: Vec<_> = all
+        let missing: Vec<_> = points_by_query
             .iter()
             .filter(|(_, points)| points.is_empty() || is_partial(points))
             .map(|(query, _)| query.to_string())
             .collect();
-        if let Some(first) = lacking.first() {
-            let series = serde_json::json!([&self.written_series[..], &lacking].concat()).to_string();
+        if let Some(first) = missing.first() {
+            let series = serde_json::json!([&self.written_series[..], &missing].concat()).to_string();
             return Err(self
                 .not_stored_error(&format!("`{first}` over time"), &assignments(&[("series".into(), series)]))
                 .into());
         }
-        Ok(queries.iter().map(|query| (query.clone(), all[&self.series_name(query)].clone())).collect())
+        Ok(queries.iter().map(|query| (query.clone(), points_by_query[&self.series_name(query)].clone())).collect())
     }
 }
 
-/// A note with advice if some buckets have too few samples for their series.
-pub(crate) fn gaps(all: &AllSeries) -> Option<String> {
+/// Returns a note with advice if some buckets have too few samples for their series.
+pub(crate) fn gaps(series: &AllSeries) -> Option<String> {
     let mut runs = Vec::new();
-    for (query, points) in all {
+    for (query, points) in series {
         runs.extend(points.chunk_by(|_, next| next.at_ms > 0.0).map(|run| (query, query.metric.samples_needed(), run)));
     }
-    let short = runs.iter().filter(|(_, needed, run)| run.iter().any(|point| (1..*needed).contains(&point.samples)));
-    let (query, needed, first) = short.max_by_key(|(_, needed, _)| *needed)?;
+    let sparse_runs =
+        runs.iter().filter(|(_, needed, run)| run.iter().any(|point| (1..*needed).contains(&point.samples)));
+    let (query, needed, sparse_run) = sparse_runs.max_by_key(|(_, needed, _)| *needed)?;
     let suffices = |factor: &usize| {
         runs.iter().all(|(_, needed, run)| {
-            let sums = run.chunks(*factor).map(|some| some.iter().map(|point| point.samples).sum::<u64>());
+            let sums = run.chunks(*factor).map(|merged| merged.iter().map(|point| point.samples).sum::<u64>());
             let sums: Vec<_> = sums.filter(|sum| *sum > 0).collect();
-            // The load may end within the last bucket, however long that is.
+            // The load may end within the last bucket, regardless of its length.
             sums.iter().take(sums.len().saturating_sub(1).max(1)).all(|sum| sum >= needed)
         })
     };
     let mut factors = (0..6).flat_map(|power| [1, 2, 3, 5].map(|digit| digit * 10usize.pow(power)));
     let advice = match factors.find(suffices) {
         Some(1) => "the last one has fewer".into(),
-        Some(factor) if factor < first.len() => {
+        Some(factor) if factor < sparse_run.len() => {
             format!(
                 "measure.bucket={} would do",
-                duration_text(Span((first[0].to_ms * 1e6).round() as u64 * factor as u64))
+                duration_text(Span((sparse_run[0].to_ms * 1e6).round() as u64 * factor as u64))
             )
         }
         _ => "runs have too few for two buckets; raise `duration` or the rate".into(),

@@ -1,4 +1,4 @@
-//! The names and labels of the script's steps, across all settings of stored results.
+//! Names and labels of script steps, across all settings of stored results.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ impl Steps {
 
 impl Numbers<'_> {
     /// Maps each recorded fault to the name that the user gave it, or else to a description such as `n2 down`.
-    /// Repeated descriptions are numbered, so that each fault can be renamed by itself.
+    /// Repeated descriptions are numbered, so that each fault can be renamed individually.
     pub fn step_labels(&self) -> BTreeMap<String, String> {
         let mut labels = BTreeMap::new();
         let mut occurrences: BTreeMap<&str, u32> = BTreeMap::new();
@@ -51,7 +51,7 @@ impl Numbers<'_> {
         labels
     }
 
-    /// The step of each recorded fault, with its kind if the results store it.
+    /// Returns the step of each recorded fault, with its kind if stored.
     fn recorded_steps(&self) -> Vec<(&str, Option<&str>)> {
         match self.files {
             Files::Run(run) => {

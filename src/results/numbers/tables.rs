@@ -1,4 +1,4 @@
-//! The cells that `summary.csv` and `windows.csv` have ready, which views get without a pass over the runs.
+//! Reads precomputed cells from `summary.csv` and `windows.csv`, so that views need no pass over the runs.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -8,16 +8,16 @@ use crate::measure::Metric;
 use crate::results::reader::{Row, Table};
 use crate::results::tables::POOLED;
 
-/// The window of whole runs.
+/// The name of the window that covers the whole run.
 const ALL: &str = "all";
 
-/// A column with the ends of its interval, by their places in a table.
+/// The positions of a column and its interval bounds in a table.
 struct ColumnIndices {
     value: Option<usize>,
     ends: [Option<usize>; 2],
     seeds: Option<usize>,
     statistic: Statistic,
-    /// Of a latency: its metric, and where the share of failures or of successes is.
+    /// For a latency, its metric and the position of its failure or success rate.
     latency: Option<(Metric, Option<usize>)>,
 }
 
@@ -26,16 +26,16 @@ impl ColumnIndices {
         let (name, is_pooled) = column.strip_prefix(POOLED).map_or((column, false), |name| (name, true));
         let latency = name.contains(".latency").then(|| Metric::from_column(name)).flatten().and_then(|metric| {
             let class = metric.distribution()?.op_class()?;
-            let share = if is_pooled {
+            let rate_column = if is_pooled {
                 format!("{POOLED}{}.failed.fraction", class.as_str())
             } else {
                 class.success_metric().column()
             };
-            Some((metric, table.index(&share)))
+            Some((metric, table.index(&rate_column)))
         });
         ColumnIndices {
             value: table.index(column),
-            ends: [".low", ".high"].map(|end| table.index(&format!("{column}{end}"))),
+            ends: [".low", ".high"].map(|suffix| table.index(&format!("{column}{suffix}"))),
             seeds: table.index("seeds"),
             statistic: if is_pooled || column.starts_with("harms.") { Statistic::Pooled } else { Statistic::Median },
             latency,
@@ -43,10 +43,10 @@ impl ColumnIndices {
     }
 
     fn cell(&self, row: Row<'_>) -> Cell {
-        let number = |at: Option<usize>| row.number_at(at?);
-        let failed = self.latency.as_ref().and_then(|(metric, at)| {
-            let share = number(*at)?;
-            Some((metric, if self.statistic == Statistic::Pooled { share } else { 1.0 - share }))
+        let number = |index: Option<usize>| row.number_at(index?);
+        let failed = self.latency.as_ref().and_then(|(metric, index)| {
+            let rate = number(*index)?;
+            Some((metric, if self.statistic == Statistic::Pooled { rate } else { 1.0 - rate }))
         });
         let Some(value) = number(self.value) else {
             return match failed {
@@ -58,40 +58,40 @@ impl ColumnIndices {
         let interval = number(self.ends[0]).zip(number(self.ends[1]));
         let interval = interval.filter(|(low, high)| low.is_finite() && (low < high || number(self.seeds) > Some(1.0)));
         let cell = Cell::new((value, interval), self.statistic);
-        failed.map_or(cell, |(metric, share)| cell.with_failures(metric, share))
+        failed.map_or(cell, |(metric, rate)| cell.with_failures(metric, rate))
     }
 }
 
-/// By setting: its row for whole runs, and then those of its windows.
+/// Returns the rows of each setting: first the one for whole runs, then one per window.
 pub(super) fn rows(files: Files<'_>) -> Vec<Vec<(&str, Row<'_>)>> {
     let Files::Sweep(sweep) = files else { return Vec::new() };
-    let mut all: Vec<_> = sweep.settings.rows().map(|row| vec![(ALL, row)]).collect();
+    let mut by_setting: Vec<_> = sweep.settings.rows().map(|row| vec![(ALL, row)]).collect();
     for row in sweep.windows.rows() {
-        let setting_rows = row.number("setting").and_then(|setting| all.get_mut(setting as usize));
+        let setting_rows = row.number("setting").and_then(|setting| by_setting.get_mut(setting as usize));
         if let Some(setting_rows) = setting_rows {
             setting_rows.push((row.text("window"), row));
         }
     }
-    all
+    by_setting
 }
 
 impl<'a> Numbers<'a> {
-    /// The windows that the runs of a setting had, without `all` and `settle`.
+    /// Returns the windows of a setting's runs, excluding `all` and `settle`.
     pub fn windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
         self.rows.get(setting).into_iter().flat_map(|rows| &rows[1..]).map(|(name, _)| *name)
     }
 
-    /// The seeds of a setting that have numbers.
+    /// Returns the number of a setting's seeds that have metrics.
     pub fn seeds(&self, setting: usize) -> Option<u64> {
         Some(self.rows.get(setting)?[0].1.number("seeds")? as u64)
     }
 
-    /// The columns that a sweep has for whole runs.
+    /// Returns the names of a sweep's whole-run columns.
     pub fn column_names(&self) -> Vec<String> {
         if let Files::Sweep(sweep) = self.files { sweep.settings.metrics() } else { Vec::new() }
     }
 
-    /// A column of a sweep in a window, by setting.
+    /// Returns a sweep's column in a window, with one cell per setting.
     pub fn column(&self, column: &str, window: &str) -> Rc<[Cell]> {
         let mut cache = self.columns.borrow_mut();
         let cells = cache.entry((column.into(), window.into())).or_insert_with(|| self.read_column(column, window));
@@ -100,30 +100,30 @@ impl<'a> Numbers<'a> {
 
     fn read_column(&self, column: &str, window: &str) -> Rc<[Cell]> {
         let Files::Sweep(sweep) = self.files else { return Rc::default() };
-        let place = ColumnIndices::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
+        let indices = ColumnIndices::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
         let cells = self.rows.iter().map(|rows| match rows.iter().find(|(name, _)| *name == window) {
-            Some((_, row)) => place.cell(*row),
-            None => Cell::gap(Gap::NoData, place.statistic),
+            Some((_, row)) => indices.cell(*row),
+            None => Cell::gap(Gap::NoData, indices.statistic),
         });
         cells.collect()
     }
 
-    /// The cell of one setting in such a column.
+    /// Returns one setting's cell in a column and window.
     pub fn cell_in(&self, column: &str, window: &str, setting: usize) -> Cell {
         self.column(column, window).get(setting).copied().unwrap_or(Cell::gap(Gap::NoData, Statistic::Median))
     }
 
-    /// By setting: the sums over its runs of the counts that `is_wanted` accepts. A count that no run measured is absent.
+    /// Sums the counts that `is_wanted` accepts over each setting's runs. A count that no run measured is absent.
     pub fn totals(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeMap<usize, BTreeMap<&'a str, f64>> {
-        let mut all: BTreeMap<usize, BTreeMap<&str, f64>> = BTreeMap::new();
-        let Files::Sweep(sweep) = self.files else { return all };
+        let mut totals: BTreeMap<usize, BTreeMap<&str, f64>> = BTreeMap::new();
+        let Files::Sweep(sweep) = self.files else { return totals };
         let columns: Vec<_> = sweep.runs.header().iter().enumerate().filter(|(_, name)| is_wanted(name)).collect();
         for row in sweep.runs.rows() {
-            let sums = all.entry(row.number("setting").unwrap_or(0.0) as usize).or_default();
-            for (name, count) in columns.iter().filter_map(|(at, name)| Some((name, row.number_at(*at)?))) {
+            let sums = totals.entry(row.number("setting").unwrap_or(0.0) as usize).or_default();
+            for (name, count) in columns.iter().filter_map(|(index, name)| Some((name, row.number_at(*index)?))) {
                 *sums.entry(name).or_default() += count;
             }
         }
-        all
+        totals
     }
 }

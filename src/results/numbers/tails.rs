@@ -1,20 +1,20 @@
-//! The latencies of successful operations as distributions: each time in milliseconds, with the share that is slower.
+//! Latency CCDFs of successful operations. Each point is a latency in milliseconds and the fraction that is slower.
 
 use super::{Files, Numbers};
 use crate::results::reader::{Row, RunFiles, Table};
 
-/// A line ends where fewer than this number of operations are slower.
+/// A curve ends where fewer than this many operations are slower.
 pub(crate) const SLOWER_OPERATIONS_MIN: f64 = 10.0;
 
 impl RunFiles {
-    /// The distribution of one kind of operation.
+    /// Returns the latency CCDF of one kind of operation.
     pub(crate) fn tail(&self, op: &str) -> Vec<[f64; 2]> {
         points(&Vec::from_iter(self.histograms.rows()), &Vec::from_iter(self.latency.rows()), op)
     }
 }
 
 impl Numbers<'_> {
-    /// The distribution of one kind of operation in each setting of a sweep.
+    /// Returns the latency CCDF of one kind of operation for each setting of a sweep.
     pub fn tails(&self, op: &str) -> Vec<Vec<[f64; 2]>> {
         let Files::Sweep(sweep) = self.files else { return Vec::new() };
         let [bins, quantiles] =
@@ -22,29 +22,29 @@ impl Numbers<'_> {
         bins.iter().zip(&quantiles).map(|(bins, quantiles)| points(bins, quantiles, op)).collect()
     }
 
-    /// Whether the distributions have only a few quantiles, as in early formats.
+    /// Returns whether the CCDFs consist of only a few quantiles, as in early formats.
     pub fn are_tails_coarse(&self) -> bool {
         matches!(self.files, Files::Sweep(sweep) if !sweep.histograms.has("count"))
     }
 }
 
 fn by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
-    let mut all = vec![Vec::new(); settings];
+    let mut groups = vec![Vec::new(); settings];
     for row in table.rows() {
         if let Some(setting) = row.number("setting")
-            && let Some(rows) = all.get_mut(setting as usize)
+            && let Some(rows) = groups.get_mut(setting as usize)
         {
             rows.push(row);
         }
     }
-    all
+    groups
 }
 
 fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
-/// The line of one kind of operation, from the bins of its histogram if the results have them.
+/// Computes the CCDF of one kind of operation, from its histogram bins if they were stored.
 fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     let bin = |row: &Row<'_>| Some([finite(row, "from_ms")?, finite(row, "to_ms")?, finite(row, "count")?]);
     let bins: Vec<[f64; 3]> = bins.iter().filter(|row| row.text("op") == op).filter_map(bin).collect();
@@ -58,7 +58,7 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
         if slower <= SLOWER_OPERATIONS_MIN {
             break;
         }
-        // The line stays level across a gap between two bins.
+        // The curve stays flat across a gap between two bins.
         if points.last().is_none_or(|last| from > 1.02 * last[0]) {
             points.push([from, slower / total]);
         }
@@ -68,14 +68,14 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     points
 }
 
-/// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
+/// Computes the CCDF of successful operations from stored quantiles, skipping those with too few samples.
 fn quantile_points(rows: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     let successes = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
     let mut points = Vec::new();
     for row in successes {
         let (Some(quantile), Some(ms)) = (finite(&row, "quantile"), finite(&row, "latency_ms")) else { continue };
         let slower = 1.0 - quantile;
-        // The maximum has a share of 0, which a logarithmic axis cannot show.
+        // The maximum has a fraction of 0, which a logarithmic axis cannot show.
         if slower > 1e-9 {
             points.push([ms, slower]);
         }

@@ -1,4 +1,4 @@
-//! A sweep as if it had been measured in one window only, for the built-in figures.
+//! Restricts a sweep's results to a single window, for the built-in figures.
 
 use std::collections::BTreeMap;
 
@@ -10,24 +10,24 @@ use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::results::reader::{SweepFiles, Table};
 use crate::results::tables::{POOLED, csv};
 
-/// The metrics that the figures need. The first two are the harms.
+/// Returns the metrics that the figures need. The first two are the harms.
 fn metrics() -> Vec<Metric> {
-    let mut all = vec![Metric::StaleFraction, Metric::Success(MetricOp::Ops), Metric::Success(MetricOp::Update)];
+    let mut metrics = vec![Metric::StaleFraction, Metric::Success(MetricOp::Ops), Metric::Success(MetricOp::Update)];
     for op in [MetricOp::Get.into(), MetricOp::Put.into(), OpClass::MultiGet] {
-        all.push(op.success_metric());
+        metrics.push(op.success_metric());
         for stat in [Stat::P50, Stat::P99, Stat::P999] {
-            all.extend(
+            metrics.extend(
                 [op.latency_metric(stat)].into_iter().chain(op.single_op().map(|op| Metric::LatencyOk(op, stat))),
             );
         }
     }
-    all
+    metrics
 }
 
-/// The cells of a setting, under the names that `windows.csv` has for them.
-fn cells(numbers: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
+/// Returns the cells of a setting, keyed by their column names in `windows.csv`.
+fn cells(cells_by_metric: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
     let mut cells = BTreeMap::new();
-    for (metric, settings) in numbers {
+    for (metric, settings) in cells_by_metric {
         let cell = &settings[setting];
         let estimate = if cell.value == Err(Gap::Failures) {
             cell.estimate().or(Some((f64::INFINITY, None)))
@@ -46,7 +46,7 @@ fn cells(numbers: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, S
     cells
 }
 
-/// Adds a column and those of its interval. They exist even without a value.
+/// Adds a column and its interval columns, even if there is no value.
 fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Option<Estimate>) {
     let (value, interval) = estimate.unzip();
     let (low, high) = interval.flatten().unzip();
@@ -59,8 +59,8 @@ fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Op
 }
 
 impl Numbers<'_> {
-    /// A copy of `sweep` with the harms and latencies of one window. It has no verdicts, since those concern other time
-    /// spans.
+    /// Returns a copy of `sweep` with the harms and latencies of one window. It has no verdicts, because those apply to
+    /// other time spans.
     pub fn in_window(&self, sweep: &SweepFiles, window: &str) -> Result<SweepFiles, Unanswered> {
         self.parts.check_window(window)?;
         let narrow = Narrow { window: Some(window.into()), ..Narrow::default() };
@@ -72,16 +72,17 @@ impl Numbers<'_> {
         let values = &mut sweep.values;
         let settings = 0..values.settings.len();
         values.harms =
-            settings.clone().flat_map(|at| slices[..2].iter().filter_map(move |slice| slice.harm(at))).collect();
+            settings.clone().flat_map(|index| slices[..2].iter().filter_map(move |slice| slice.harm(index))).collect();
         if values.harms.is_empty() && slices[1].is_stored() {
             return Err(self.not_stored_error(&format!("the counts of operations in `{window}`"), "").into());
         }
         values.answer = None;
         values.frontier = None;
         values.columns = Vec::new();
-        let numbers: Vec<_> = slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))).collect();
+        let cells_by_metric: Vec<_> =
+            slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))).collect();
         for setting in settings {
-            let mut cells = cells(&numbers, setting);
+            let mut cells = cells(&cells_by_metric, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);
             if rows.is_empty() {
                 rows.push(cells.keys().cloned().collect());

@@ -1,4 +1,4 @@
-//! The window of the fault in which the most operations fail.
+//! Finds the fault window with the highest failure rate.
 
 use crate::results::settings_table::in_window;
 use std::collections::BTreeSet;
@@ -10,25 +10,25 @@ use crate::measure::metrics::{Metric, OpClass};
 const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
 
 impl<'a> Numbers<'a> {
-    /// Whether no setting of a sweep has more than one fault, so that `during` is the time of that fault.
+    /// Returns whether this is a sweep with at most one fault per setting, so that `during` covers exactly that fault.
     pub fn has_single_fault(&self) -> bool {
         let Files::Sweep(sweep) = self.files else { return false };
         let Some(setup) = &sweep.values.setup else { return false };
         self.parts.is_disturbed && !setup.has_several_faults && sweep.window.is_none()
     }
 
-    /// The windows of a setting's named steps and of its recovery.
+    /// Returns the windows of a setting's named steps and of its recovery.
     pub fn step_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
         self.windows(setting).filter(|window| self.is_fault_window(window))
     }
 
-    /// The windows of a setting's faults and of its recovery.
+    /// Returns the windows of a setting's faults and of its recovery.
     ///
-    /// `during` stands for unnamed and random faults, which have no window. It also replaces the window of a single fault,
+    /// `during` covers unnamed and random faults, which have no window. It also replaces the window of a single fault,
     /// which omits the requests that were in flight when the fault began.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
         let uses_during = self.has_single_fault() || self.step_windows(setting).all(|name| name == "recovery");
-        // A sweep that was narrowed to one window has only that.
+        // A sweep that was restricted to one window has no others.
         let is_narrowed = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
         self.windows(setting).filter(move |&window| match window {
             _ if is_narrowed => true,
@@ -42,21 +42,23 @@ impl<'a> Numbers<'a> {
         !OTHER_WINDOWS.contains(&window) && !self.parts.own_windows.iter().any(|name| name == window)
     }
 
-    /// Reduces the success rates in all such windows, in one pass over the runs.
+    /// Preloads the success rates of all fault windows in one pass over the runs.
     pub fn prepare_success_rates(&self) {
         let Files::Sweep(sweep) = self.files else { return };
-        let windows = BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|at| self.fault_windows(at)));
+        let windows =
+            BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|setting| self.fault_windows(setting)));
         let rates =
             OpClass::ALL.iter().map(|class| class.success_metric()).filter(|rate| sweep.windows.has(&rate.column()));
         self.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
     }
 
-    /// The one in which a success rate is lowest, and that rate.
+    /// Returns the fault window in which the success rate `rate` is lowest, with its cell.
     pub fn worst_window(&self, rate: &Metric, setting: usize) -> Option<(&'a str, Cell)> {
         let with_rate =
             self.fault_windows(setting).filter(|window| self.cell_in(&rate.column(), window, setting).value.is_ok());
-        let all = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
-        all.filter_map(|entry| Some((entry.1.value.ok()?, entry)))
+        let candidates = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
+        candidates
+            .filter_map(|entry| Some((entry.1.value.ok()?, entry)))
             .min_by(|a, b| a.0.total_cmp(&b.0))
             .map(|(_, entry)| entry)
     }

@@ -1,4 +1,4 @@
-//! `slices.csv` and `series.csv`, from the rows of runs.
+//! Writes `slices.csv` and `series.csv` from the rows of runs.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -11,7 +11,7 @@ use crate::results::summary::SettingOfSweep;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;
 
-/// A table with a row for each value.
+/// A long-format table, with one row per value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TidyTable {
     Slices,
@@ -34,17 +34,16 @@ impl TidyTable {
         )
     }
 
-    /// Writes the values of one run. `setting` holds the setting's number and its value on each axis.
+    /// Writes the values of one run. `setting` holds the setting's index and its value on each axis.
     pub fn add(self, table: &mut TidyCsvWriter<'_>, setting: Vec<String>, seed: u64, row: &Row) -> io::Result<()> {
         let run = [setting, vec![seed.to_string()]].concat();
         match (self, &row.series) {
             (TidyTable::Slices, _) => {
                 row.slices().iter().try_for_each(|(narrow, values)| table.write_slice(&run, narrow, values))
             }
-            (TidyTable::Series, Some(all)) => all
-                .values
-                .iter()
-                .try_for_each(|(query, values)| table.write_series(&run, query, [all.bucket_ns, all.until_ns], values)),
+            (TidyTable::Series, Some(series)) => series.values.iter().try_for_each(|(query, values)| {
+                table.write_series(&run, query, [series.bucket_ns, series.until_ns], values)
+            }),
             (TidyTable::Series, None) => Ok(()),
         }
     }
@@ -54,9 +53,9 @@ impl TidyTable {
         aggregate.summaries().try_for_each(|run| {
             let setting = of_setting(&loaded.settings[run.setting as usize]);
             let mut row = aggregate.whole_row(run)?.into_owned();
-            // A run of an earlier sweep may have recorded more than the others.
-            if let Some(all) = &mut row.series {
-                all.values.retain(|(query, _)| loaded.shown.series.contains(query));
+            // A run reused from an earlier sweep may have recorded more than the others.
+            if let Some(series) = &mut row.series {
+                series.values.retain(|(query, _)| loaded.shown.series.contains(query));
             }
             self.add(&mut table, setting, run.seed, &row)
         })
@@ -65,31 +64,31 @@ impl TidyTable {
     pub fn of_run(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
         let mut text = Vec::new();
         let setting = of_setting(&loaded.settings[setting as usize]);
-        let written =
+        let result =
             self.begin(&mut text, &axes(loaded)).and_then(|mut table| self.add(&mut table, setting, seed, row));
-        written.expect("memory can be written");
+        result.expect("memory can be written");
         (self.file(), text)
     }
 }
 
-/// Gives each setting the faults that all its runs have at the same time, to within a bucket.
+/// Records in each setting the faults that occur at the same time in all of its runs, to within one bucket.
 pub(in crate::results) fn add_faults(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io::Result<()> {
     for setting in settings {
         let mut common: Option<Vec<FaultSpan>> = None;
         for run in aggregate.runs_of(setting.setting as u32) {
             let Some(series) = aggregate.whole_row(run)?.into_owned().series else { continue };
             let common = common.get_or_insert_with(|| series.faults.clone());
-            let near = series.bucket_ns;
+            let tolerance_ns = series.bucket_ns;
             let run_faults = BTreeMap::from_iter(
                 series.faults.iter().map(|fault| ((fault.step.clone(), fault.from_ns), fault.to_ns)),
             );
-            let before = common.len();
+            let previous_len = common.len();
             common.retain(|FaultSpan { step, from_ns, to_ns }| {
-                let begins =
-                    (step.clone(), from_ns.saturating_sub(near))..=(step.clone(), from_ns.saturating_add(near));
-                run_faults.range(begins).any(|(_, to)| to.abs_diff(*to_ns) <= near)
+                let start_range = (step.clone(), from_ns.saturating_sub(tolerance_ns))
+                    ..=(step.clone(), from_ns.saturating_add(tolerance_ns));
+                run_faults.range(start_range).any(|(_, to)| to.abs_diff(*to_ns) <= tolerance_ns)
             });
-            setting.has_other_faults |= common.len() < before.max(series.faults.len());
+            setting.has_other_faults |= common.len() < previous_len.max(series.faults.len());
         }
         setting.faults = common.unwrap_or_default();
     }

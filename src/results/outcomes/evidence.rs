@@ -1,13 +1,13 @@
-//! What the samples of the table of outcomes suffice for. Too few samples never count as "unchanged".
+//! Determines which conclusions the outcome table has enough samples for. Too few samples never count as "unchanged".
 
 use super::{Outcome, PERCENTILES, Window, find, windows};
 use crate::campaign::statistics::cell::{Cell, Gap};
 use crate::kernel::math::sqrt;
 use crate::measure::metrics::{OpClass, Stat};
 
-/// A percentile is as before if it differs by no more than this share.
+/// A percentile counts as unchanged if it differs by at most this fraction.
 const TOLERANCE: f64 = 0.1;
-/// A maximum varies by chance, but one that is this many times as high shows a stall that P99 may just have missed.
+/// Maxima are noisy, but growth beyond this factor indicates a stall that P99 may have just missed.
 const STALL_FACTOR: f64 = 2.0;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,17 +26,18 @@ fn change(before: Cell, later: Cell, stat: Stat) -> Change {
     }
 }
 
-/// Whether P50 and P99 of some operations are known to be those of the time before the fault, and no rarer latency disagrees.
+/// Returns whether P50 and P99 are known to match their pre-fault values, and no higher statistic contradicts that.
 pub(crate) fn are_latencies_as_before(table: &[Outcome], later: &Outcome, class: OpClass) -> bool {
     let Some(before) = find(table, later.setting, Window::Before, &later.clients) else { return false };
     if before.of(class).is_none() && later.of(class).is_none() {
         return true;
     }
-    let change_of = |stat| change(before.latency(class, stat), later.latency(class, stat), stat);
-    [Stat::P50, Stat::P99, Stat::Max].map(change_of) == [Change::Same; 3] && change_of(Stat::P999) != Change::Different
+    let stat_change = |stat| change(before.latency(class, stat), later.latency(class, stat), stat);
+    [Stat::P50, Stat::P99, Stat::Max].map(stat_change) == [Change::Same; 3]
+        && stat_change(Stat::P999) != Change::Different
 }
 
-/// Whether a view may leave an outcome out: it is of the time after the fault, and has no harm and no new latency.
+/// Returns whether a view may omit an outcome: it is after the fault, with no harm and unchanged latencies.
 #[cfg(feature = "cli")]
 pub(crate) fn is_calm(table: &[Outcome], outcome: &Outcome) -> bool {
     outcome.window == Window::After
@@ -44,7 +45,7 @@ pub(crate) fn is_calm(table: &[Outcome], outcome: &Outcome) -> bool {
         && super::CLASSES.into_iter().all(|class| are_latencies_as_before(table, outcome, class))
 }
 
-/// Whether only the maximum can show how slow a fault has made some operations.
+/// Returns whether only the maximum can show how much a fault slowed down some operations.
 pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass) -> bool {
     let has_fault = match outcome.window {
         Window::During | Window::After | Window::FromFault => true,
@@ -54,8 +55,8 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
     has_fault && outcome.latency(class, Stat::P99).value == Err(Gap::TooFewSamples)
 }
 
-/// The highest percentile with failures among those that the most of these outcomes have the samples for. They are compared,
-/// so they share one.
+/// Returns the highest percentile, including failures, among those for which the most outcomes have enough samples. The
+/// outcomes are compared, so they must share one.
 pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
     let measured =
         || outcomes.iter().filter_map(|outcome| outcome.of(class)).filter(|operations| operations.has_latencies());
@@ -65,44 +66,45 @@ pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option
     PERCENTILES.into_iter().filter(|stat| with_samples(stat) > 0).max_by_key(with_samples)
 }
 
-/// The operations that a percentile is of.
+/// The operations that a percentile is computed over.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counted {
-    /// As in tables.
+    /// Only successful operations, as in tables.
     Successes,
-    /// As in grids and figures, where failures rank last.
+    /// All operations with failures ranked last, as in grids and figures.
     All,
 }
 
-/// The seeds with which each setting would have the P99.9 of some operations in each window; `None` if it has that already.
-/// `runs` gives those of a setting.
+/// Returns the number of seeds that would give every setting a P99.9 for `class` in each window, or `None` if there are
+/// already enough. `run_count` returns a setting's number of runs.
 pub(crate) fn seeds_for_p999(
     table: &[Outcome],
     class: OpClass,
-    counted: Counted,
-    runs: &dyn Fn(usize) -> usize,
+    basis: Counted,
+    run_count: &dyn Fn(usize) -> usize,
 ) -> Option<u64> {
-    let shown = windows(table);
+    let shown_windows = windows(table);
     let needed = class.latency_metric(Stat::P999).samples_needed() as f64;
-    let mut most = None;
-    for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients() && shown.contains(&outcome.window)) {
+    let mut max_seeds = None;
+    for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients() && shown_windows.contains(&outcome.window))
+    {
         let Some(operations) = outcome.of(class).filter(|operations| operations.has_latencies()) else { continue };
         let count = operations.count as f64;
-        let (is_short, usable_share) = match counted {
+        let (has_too_few, usable_fraction) = match basis {
             Counted::All => (count < needed, 1.0),
-            // Other seeds place other keys on the faulty nodes. Where more than half fail, there is no latency to wait for.
+            // Other seeds place other keys on the faulty nodes. If over half fail, no latency is reported anyway.
             Counted::Successes => (
                 count < needed || outcome.latency(class, Stat::P999).value == Err(Gap::TooFewSamples),
                 (1.0 - 2.0 * operations.failed_share()).max(0.5),
             ),
         };
-        if !is_short {
+        if !has_too_few {
             continue;
         }
-        // Other seeds draw a few operations more or less.
+        // The number of operations varies slightly between seeds.
         let margin = 1.03 + 3.0 / sqrt(count);
-        let seeds = margin * needed / (count * usable_share) * runs(outcome.setting) as f64;
-        most = most.max(Some(seeds.ceil() as u64));
+        let seeds = margin * needed / (count * usable_fraction) * run_count(outcome.setting) as f64;
+        max_seeds = max_seeds.max(Some(seeds.ceil() as u64));
     }
-    most
+    max_seeds
 }

@@ -1,4 +1,4 @@
-//! Makes the table of outcomes from a run, from a sweep, or from the stored runs of an earlier format.
+//! Builds the outcome table from a run, a sweep, or the stored runs of an earlier format.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,13 +15,13 @@ use crate::cluster::config::RunConfig;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Measured, Metric};
 
-/// The details of a run also have its updates.
+/// The operation classes of a single run, whose details also report updates.
 const CLASSES_OF_A_RUN: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
 
-/// Receives the setting, the numbers and the latencies of a run.
+/// A callback that receives a run's setting, metrics and latencies.
 type Visitor<'a> = dyn FnMut(usize, &Row, &Distributions) + 'a;
 
-/// The table as the key `outcomes` has it: without the rows that only other keys present, which would count operations twice.
+/// Filters the table for the `outcomes` key. Drops rows that only other keys use, which would count operations twice.
 pub(in crate::results) fn as_stored(mut table: Vec<Outcome>) -> Vec<Outcome> {
     let has_phases = table.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After));
     table.retain(|outcome| match outcome.window {
@@ -47,23 +47,24 @@ pub(in crate::results) fn run_table(config: &RunConfig, measured: &Measured) -> 
     sums.outcomes(0, &[])
 }
 
-/// `pooled` has the percentiles of each setting with the range of their seeds. `has_curves` says that R or W varies.
+/// Builds a sweep's table. `pooled` has each setting's percentiles with their range across seeds. `compares_phases` is
+/// set if R or W varies.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(in crate::results) fn sweep_table(
     aggregate: &Aggregate,
     pooled: &[Vec<Latency>],
-    has_curves: bool,
+    compares_phases: bool,
 ) -> io::Result<Vec<Outcome>> {
-    let has_curves = has_curves && aggregate.metrics().contains(&Metric::FaultsHits);
+    let compares_phases = compares_phases && aggregate.metrics().contains(&Metric::FaultsHits);
     let mut table = Vec::new();
     if has_only_whole_runs(aggregate, pooled.len())? {
         table = table_of_whole_runs(aggregate)?;
     } else {
-        // The histograms of all settings together may not fit into memory.
+        // The histograms of all settings may not fit in memory at once.
         for setting in 0..pooled.len() {
-            table.extend(table_of_runs(has_curves, |visit| {
+            table.extend(table_of_runs(compares_phases, |visit| {
                 for run in aggregate.runs_of(setting as u32) {
                     visit(setting, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);
                 }
@@ -77,26 +78,27 @@ pub(in crate::results) fn sweep_table(
     Ok(table)
 }
 
-/// With `has_curves`, `each_run` is called twice, for the intervals that figures need.
+/// Builds the table from the runs that `visit_runs` yields. With `compares_phases`, a second call computes the
+/// intervals for figures.
 ///
 /// # Errors
-/// Those of `each_run`.
+/// Propagates errors from `visit_runs`.
 pub(in crate::results) fn table_of_runs<E>(
-    has_curves: bool,
-    each_run: impl Fn(&mut Visitor<'_>) -> Result<(), E>,
+    compares_phases: bool,
+    visit_runs: impl Fn(&mut Visitor<'_>) -> Result<(), E>,
 ) -> Result<Vec<Outcome>, E> {
     let mut settings: BTreeMap<usize, Sums> = BTreeMap::new();
-    each_run(&mut |setting, row, latencies| {
-        let sums = settings.entry(setting).or_insert_with(|| Sums::new(&CLASSES, has_curves));
+    visit_runs(&mut |setting, row, latencies| {
+        let sums = settings.entry(setting).or_insert_with(|| Sums::new(&CLASSES, compares_phases));
         with_run(row, latencies, |run| sums.add(run));
     })?;
 
     let mut intervals = BTreeMap::new();
-    if has_curves {
+    if compares_phases {
         intervals.extend(settings.iter().map(|(setting, sums)| (*setting, sums.intervals())));
-        each_run(&mut |setting, row, latencies| {
-            let of_setting = intervals.entry(setting).or_default();
-            with_run(row, latencies, |run| of_setting.iter_mut().for_each(|intervals| intervals.add(run)));
+        visit_runs(&mut |setting, row, latencies| {
+            let setting_intervals = intervals.entry(setting).or_default();
+            with_run(row, latencies, |run| setting_intervals.iter_mut().for_each(|intervals| intervals.add(run)));
         })?;
     }
 
@@ -107,7 +109,7 @@ pub(in crate::results) fn table_of_runs<E>(
     Ok(table)
 }
 
-fn with_run(row: &Row, latencies: &Distributions, take: impl FnOnce(&Run<'_>)) {
+fn with_run(row: &Row, latencies: &Distributions, f: impl FnOnce(&Run<'_>)) {
     let mut clients: Vec<String> = Vec::new();
     for name in row.parts.iter().filter_map(|(part, _)| part.clients.as_ref()) {
         if !clients.contains(name) {
@@ -115,10 +117,10 @@ fn with_run(row: &Row, latencies: &Distributions, take: impl FnOnce(&Run<'_>)) {
         }
     }
     let has_phases = row.windows.iter().any(|(name, _)| name == Window::During.key());
-    take(&Run { clients, has_phases, latencies, number: &|metric, narrow| row.value(metric, narrow)?.number() });
+    f(&Run { clients, has_phases, latencies, number: &|metric, narrow| row.value(metric, narrow)?.number() });
 }
 
-/// Whether there are several seeds, and neither phases nor groups.
+/// Returns whether there are several seeds, but no phases or client groups.
 fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<bool> {
     for first_run in (0..settings as u32).filter_map(|setting| aggregate.runs_of(setting).next()) {
         if !aggregate.whole_row(first_run)?.parts.is_empty() {
@@ -128,7 +130,8 @@ fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<boo
     Ok(aggregate.window_metrics().is_empty() && aggregate.seeds().len() > 1)
 }
 
-/// Takes what the aggregate has at hand. To read each run again would cost a tenth of a sweep of short runs.
+/// Builds the table from the aggregate's in-memory data. Rereading every run would add a tenth to a sweep of short
+/// runs.
 fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
     let mut metrics = vec![Metric::StaleFraction, Metric::PeerTimeoutReads, Metric::PeerTimeoutWrites];
     for class in [OPERATIONS, UPDATES].into_iter().chain(CLASSES) {
@@ -152,7 +155,7 @@ fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
     Ok(table)
 }
 
-/// Notes the range of the seeds where a pooled percentile would hide some of them.
+/// Records the range across seeds wherever a pooled percentile would hide outlying seeds.
 fn add_distant_seeds(outcome: &mut Outcome, pooled: &[Latency]) {
     let narrow = outcome.window.narrow(ALL_CLIENTS);
     for class in CLASSES {

@@ -1,4 +1,4 @@
-//! Adds up the runs of one setting, by window, clients and operation.
+//! Accumulates the runs of one setting into outcomes, by window, clients and operation.
 
 use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, SIDES, Window};
 use crate::campaign::aggregate::Distributions;
@@ -15,21 +15,21 @@ use crate::measure::number::plain;
 pub(super) const OPERATIONS: OpClass = OpClass::Single(MetricOp::Ops);
 pub(super) const UPDATES: OpClass = OpClass::Single(MetricOp::Update);
 
-/// What the table needs of a run.
+/// The data of one run that the outcome table needs.
 pub(super) struct Run<'a> {
-    /// The groups and regions that have numbers of their own.
+    /// The client groups and regions that have their own metrics.
     pub clients: Vec<String>,
     pub has_phases: bool,
     pub latencies: &'a Distributions,
     pub number: &'a dyn Fn(&Metric, &Narrow) -> Option<f64>,
 }
 
-/// The runs of one setting so far.
+/// Accumulates the runs of one setting.
 pub(super) struct Sums {
     classes: &'static [OpClass],
-    /// Whether figures compare the phases, and so need intervals.
+    /// Whether figures compare the phases, which requires confidence intervals.
     has_curves: bool,
-    /// The real operations that a simulated one stands for.
+    /// The number of real operations per simulated one.
     sample: u64,
     rows: Vec<RowSum>,
 }
@@ -37,7 +37,7 @@ pub(super) struct Sums {
 struct RowSum {
     window: Window,
     clients: String,
-    /// By run.
+    /// One entry per run.
     failures: Vec<Events>,
     stale_reads: Vec<Events>,
     has_updates: bool,
@@ -46,18 +46,19 @@ struct RowSum {
 
 struct ClassSum {
     class: OpClass,
-    /// By run.
+    /// One entry per run.
     failures: Vec<Events>,
     pool: Pool,
-    /// The runs that `pool` has. Those of earlier formats lack some histograms.
+    /// The number of runs in `pool`. Runs in earlier formats lack some histograms.
     pooled_runs: usize,
-    /// The percentiles and the maximum of the first run, which do if there is no other.
+    /// The percentiles and maximum of the first run, which suffice if it is the only one.
     first_percentiles: [Option<f64>; PERCENTILES.len()],
     first_max: Option<f64>,
     peer_timeouts: u64,
 }
 
-/// The intervals of the percentiles of one row's gets or puts. They need the estimates, and so a second look at each run.
+/// Confidence intervals for the percentiles of one row's gets or puts. They depend on the estimates, so they take a
+/// second pass over the runs.
 pub(super) struct Intervals<'a> {
     window: Window,
     class: OpClass,
@@ -65,9 +66,10 @@ pub(super) struct Intervals<'a> {
 }
 
 impl Run<'_> {
-    /// The parts of this run that count in a row of the table. A run that random faults have spared counts as `before`.
+    /// Returns the scopes of this run that contribute to a row. A run in which no random fault occurred counts as
+    /// `before`.
     fn parts(&self, window: Window, clients: &str) -> Vec<Narrow> {
-        // A change of the members has phases too.
+        // Membership changes have phases too.
         let has_fault = || (self.number)(&Metric::FaultsHits, &Narrow::default()).is_some();
         let windows: &[Window] = match (window, self.has_phases) {
             (Window::Whole, _) | (Window::Before, false) => &[Window::Whole],
@@ -78,28 +80,29 @@ impl Run<'_> {
         windows.iter().map(|window| window.narrow(clients)).collect()
     }
 
-    fn failures(&self, class: OpClass, parts: &[Narrow]) -> Option<Events> {
-        sum_of(parts, |part| {
-            let count = (self.number)(&class.count_metric(), part)?;
-            Some(events(1.0 - (self.number)(&class.success_metric(), part)?, count))
+    fn failures(&self, class: OpClass, scopes: &[Narrow]) -> Option<Events> {
+        sum_of(scopes, |scope| {
+            let count = (self.number)(&class.count_metric(), scope)?;
+            Some(events(1.0 - (self.number)(&class.success_metric(), scope)?, count))
         })
     }
 
-    fn stale_reads(&self, parts: &[Narrow]) -> Option<Events> {
-        sum_of(parts, |part| {
-            let answered = (self.number)(&GETS.count_metric(), part)? * (self.number)(&GETS.success_metric(), part)?;
-            Some(events((self.number)(&Metric::StaleFraction, part)?, answered))
+    fn stale_reads(&self, scopes: &[Narrow]) -> Option<Events> {
+        sum_of(scopes, |scope| {
+            let successful_reads =
+                (self.number)(&GETS.count_metric(), scope)? * (self.number)(&GETS.success_metric(), scope)?;
+            Some(events((self.number)(&Metric::StaleFraction, scope)?, successful_reads))
         })
     }
 }
 
-fn events(share: f64, operations: f64) -> Events {
-    Events { count: (share * operations).round() as u64, operations: operations.round() as u64 }
+fn events(rate: f64, operations: f64) -> Events {
+    Events { count: (rate * operations).round() as u64, operations: operations.round() as u64 }
 }
 
-/// `None` if no part had such operations.
-fn sum_of(parts: &[Narrow], in_part: impl Fn(&Narrow) -> Option<Events>) -> Option<Events> {
-    let sum = Events::sum(&parts.iter().filter_map(in_part).collect::<Vec<_>>());
+/// Sums events over `scopes`. Returns `None` if no scope had such operations.
+fn sum_of(scopes: &[Narrow], scope_events: impl Fn(&Narrow) -> Option<Events>) -> Option<Events> {
+    let sum = Events::sum(&scopes.iter().filter_map(scope_events).collect::<Vec<_>>());
     (sum.operations > 0).then_some(sum)
 }
 
@@ -107,40 +110,40 @@ fn runs_with_any(runs: &[Events]) -> u64 {
     runs.iter().filter(|run| run.count > 0).count() as u64
 }
 
-/// Returns whether there were any latencies to add.
-fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, parts: &[Narrow]) -> bool {
+/// Adds the latencies in `scopes` to `pool`, and returns whether there were any.
+fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, scopes: &[Narrow]) -> bool {
     if latencies.latency.is_empty() {
         return false;
     }
     let mut has_any = false;
-    for part in parts {
-        let median = Percentile::from_query(&Query { metric: class.latency_metric(Stat::P50), narrow: part.clone() });
-        if let Some(times) = median.and_then(|median| latencies.times(&median)) {
-            pool.ok.add(times.ok);
-            pool.failed += times.failed;
+    for scope in scopes {
+        let median = Percentile::from_query(&Query { metric: class.latency_metric(Stat::P50), narrow: scope.clone() });
+        if let Some(ranked) = median.and_then(|median| latencies.times(&median)) {
+            pool.ok.add(ranked.ok);
+            pool.failed += ranked.failed;
             has_any = true;
         }
     }
     has_any
 }
 
-/// Multi-gets have only a metric that includes failures.
+/// Returns the latency metric for successful operations. Multi-gets have only one that includes failures.
 pub(super) fn metric_of_successes(class: OpClass, stat: Stat) -> Metric {
     class.single_op().map_or(class.latency_metric(stat), |op| Metric::LatencyOk(op, stat))
 }
 
-/// With the six decimals of files, which have null for infinity.
+/// Rounds to the six decimals of result files. Infinity becomes `None`, which is stored as null.
 fn as_stored(ms: f64) -> Option<f64> {
     if ms.is_finite() { plain(ms).parse().ok() } else { None }
 }
 
-pub(super) fn stored_ends(ends: Option<(f64, f64)>) -> Vec<Option<f64>> {
-    ends.map_or(Vec::new(), |(low, high)| vec![as_stored(low), as_stored(high)])
+pub(super) fn stored_ends(bounds: Option<(f64, f64)>) -> Vec<Option<f64>> {
+    bounds.map_or(Vec::new(), |(low, high)| vec![as_stored(low), as_stored(high)])
 }
 
 impl Sums {
-    pub fn new(classes: &'static [OpClass], has_curves: bool) -> Sums {
-        Sums { classes, has_curves, sample: 1, rows: Vec::new() }
+    pub fn new(classes: &'static [OpClass], compares_phases: bool) -> Sums {
+        Sums { classes, has_curves: compares_phases, sample: 1, rows: Vec::new() }
     }
 
     pub fn add(&mut self, run: &Run<'_>) {
@@ -157,19 +160,19 @@ impl Sums {
     }
 
     pub fn add_to_row(&mut self, window: Window, clients: &str, run: &Run<'_>) {
-        let parts = run.parts(window, clients);
-        if parts.is_empty() {
+        let scopes = run.parts(window, clients);
+        if scopes.is_empty() {
             return;
         }
-        let known = self.rows.iter().position(|row| row.window == window && row.clients == clients);
-        let index = known.unwrap_or(self.rows.len());
-        if known.is_none() {
+        let existing = self.rows.iter().position(|row| row.window == window && row.clients == clients);
+        let index = existing.unwrap_or(self.rows.len());
+        if existing.is_none() {
             self.rows.push(RowSum::new(window, clients, self.classes));
         }
-        self.rows[index].add(run, &parts);
+        self.rows[index].add(run, &scopes);
     }
 
-    /// For runs that were added without their latencies: those of all of them together.
+    /// Adds the pooled latencies of all runs, for runs that were added without latencies.
     pub fn add_pooled_latencies(&mut self, latencies: &Distributions) {
         for row in &mut self.rows {
             for sum in &mut row.classes {
@@ -180,7 +183,7 @@ impl Sums {
         }
     }
 
-    /// Intervals that have seen no run yet.
+    /// Creates empty interval accumulators for the second pass.
     pub fn intervals(&self) -> Vec<Intervals<'_>> {
         let mut intervals = Vec::new();
         for row in self.rows.iter().filter(|row| row.clients == ALL_CLIENTS) {
@@ -199,8 +202,8 @@ impl Sums {
             if self.has_curves && outcome.is_of_all_clients() {
                 outcome.harms.extend(Harm::of_runs(setting, HarmKind::StaleReads, &row.stale_reads, self.sample));
                 outcome.harms.extend(Harm::of_runs(setting, HarmKind::FailedOperations, &row.failures, self.sample));
-                for of_class in intervals.iter().filter(|intervals| intervals.window == row.window) {
-                    of_class.store_in(&mut outcome);
+                for class_intervals in intervals.iter().filter(|intervals| intervals.window == row.window) {
+                    class_intervals.store_in(&mut outcome);
                 }
             }
             outcomes.push(outcome);
@@ -241,13 +244,13 @@ impl RowSum {
         }
     }
 
-    fn add(&mut self, run: &Run<'_>, parts: &[Narrow]) {
-        let Some(failures) = run.failures(OPERATIONS, parts) else { return };
+    fn add(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
+        let Some(failures) = run.failures(OPERATIONS, scopes) else { return };
         self.failures.push(failures);
-        self.stale_reads.extend(run.stale_reads(parts));
-        self.has_updates |= run.failures(UPDATES, parts).is_some();
+        self.stale_reads.extend(run.stale_reads(scopes));
+        self.has_updates |= run.failures(UPDATES, scopes).is_some();
         for sum in &mut self.classes {
-            sum.add(run, parts);
+            sum.add(run, scopes);
         }
     }
 
@@ -285,31 +288,31 @@ impl ClassSum {
         }
     }
 
-    fn add(&mut self, run: &Run<'_>, parts: &[Narrow]) {
-        let Some(failures) = run.failures(self.class, parts) else { return };
-        let has_metric_of_successes = self.class.single_op().is_some() || failures.count == 0;
-        if let ([], [part]) = (&self.failures[..], parts)
-            && has_metric_of_successes
+    fn add(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
+        let Some(failures) = run.failures(self.class, scopes) else { return };
+        let has_success_metric = self.class.single_op().is_some() || failures.count == 0;
+        if let ([], [scope]) = (&self.failures[..], scopes)
+            && has_success_metric
         {
-            let stored = |stat| as_stored((run.number)(&metric_of_successes(self.class, stat), part)?);
-            self.first_percentiles = PERCENTILES.map(stored);
-            self.first_max = stored(Stat::Max);
+            let rounded_latency = |stat| as_stored((run.number)(&metric_of_successes(self.class, stat), scope)?);
+            self.first_percentiles = PERCENTILES.map(rounded_latency);
+            self.first_max = rounded_latency(Stat::Max);
         }
         self.failures.push(failures);
-        self.add_peer_timeouts(run, parts);
-        if add_latencies(&mut self.pool, run.latencies, self.class, parts) {
+        self.add_peer_timeouts(run, scopes);
+        if add_latencies(&mut self.pool, run.latencies, self.class, scopes) {
             self.pooled_runs += 1;
         }
     }
 
-    fn add_peer_timeouts(&mut self, run: &Run<'_>, parts: &[Narrow]) {
+    fn add_peer_timeouts(&mut self, run: &Run<'_>, scopes: &[Narrow]) {
         let metric = match self.class {
             super::GETS => Metric::PeerTimeoutReads,
             super::PUTS => Metric::PeerTimeoutWrites,
             _ => return,
         };
-        for part in parts.iter().filter(|part| part.client.is_none()) {
-            self.peer_timeouts += (run.number)(&metric, part).unwrap_or(0.0) as u64;
+        for scope in scopes.iter().filter(|scope| scope.client.is_none()) {
+            self.peer_timeouts += (run.number)(&metric, scope).unwrap_or(0.0) as u64;
         }
     }
 
@@ -317,7 +320,7 @@ impl ClassSum {
         self.pooled_runs > 0 && self.pooled_runs == self.failures.len()
     }
 
-    /// `failed` operations rank after all successes.
+    /// Returns a pooled quantile in which `failed` operations rank after all successes.
     fn quantile(&self, stat: Stat, failed: u64) -> PooledQuantile<'_> {
         PooledQuantile::new(&self.class.latency_metric(stat), RankedLatencies { ok: &self.pool.ok, failed })
             .expect("it is a quantile")

@@ -1,4 +1,4 @@
-//! The parts of a run's time that the table of outcomes tells apart.
+//! The time windows that the outcome table distinguishes.
 
 use crate::check::expectation::Narrow;
 use crate::encoding::keyed;
@@ -9,7 +9,7 @@ pub(crate) enum Window {
     Before,
     During,
     After,
-    /// `During` and `After` together. Only the key `phases` of a summary has it.
+    /// `During` and `After` combined. Stored only under the `phases` key of a summary.
     FromFault,
 }
 
@@ -28,7 +28,7 @@ impl Window {
         }
     }
 
-    /// How a query names this window and these clients.
+    /// Returns the query filter for this window and these clients.
     pub fn narrow(self, clients: &str) -> Narrow {
         let window = if self != Window::Whole { Some(self.key().into()) } else { None };
         let client = if clients != super::ALL_CLIENTS { Some(clients.into()) } else { None };

@@ -1,4 +1,4 @@
-//! Columns for the window, group or region in which the settings differ most, which totals would hide.
+//! Builds columns for the window, group or region in which the settings differ most, which totals would hide.
 
 use crate::campaign::advice::latency::Latency;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ use crate::results::overview::exceeds;
 pub(super) const DURING: &str = "during";
 const PHASES: [&str; 4] = ["before", DURING, "after", "recovery"];
 
-/// A smaller share of failures is no outage.
+/// The failure rate that a window must exceed to count as an outage.
 const OUTAGE_MIN: f64 = 0.05;
 
 record! {
@@ -50,10 +50,10 @@ impl WindowAndClients {
     }
 }
 
-/// Columns with the P50 and P99 of gets or puts in the window and clients where the settings differ most, the larger
-/// difference first. Empty if the window of the other columns shows nearly as much.
+/// Returns P50 and P99 columns for gets or puts in the window and clients where the settings differ most, the larger
+/// difference first. Empty if the default window shows nearly as much.
 pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
-    /// Each operation with the percentile that is compared, and the one that is shown beside it.
+    /// Each operation, with the percentile that is compared and the one shown next to it.
     const CANDIDATES: [(MetricOp, [Stat; 2]); 4] = [
         (MetricOp::Get, [Stat::P50, Stat::P99]),
         (MetricOp::Put, [Stat::P50, Stat::P99]),
@@ -72,23 +72,23 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
         }
     }
 
-    let usual = WindowAndClients::new(Some(results.advice.latencies.window), None);
-    let usual_spreads =
-        CANDIDATES.map(|(op, [compared, _])| spread_of_values(latency_column(results, &usual, op, compared)));
-    let mut widest = usual_spreads.into_iter().fold(1.0, f64::max);
-    let mut found = None;
+    let default_subset = WindowAndClients::new(Some(results.advice.latencies.window), None);
+    let default_ratios =
+        CANDIDATES.map(|(op, [compared, _])| spread_of_values(latency_column(results, &default_subset, op, compared)));
+    let mut max_ratio = default_ratios.into_iter().fold(1.0, f64::max);
+    let mut best = None;
     // Prefer all clients to a subset, and medians to tails: a later candidate must show a clearly larger difference.
     for subset in &subsets {
         for (op, stats) in CANDIDATES {
-            let spread = spread_of_values(latency_column(results, subset, op, stats[0]));
-            if spread > DISTINCT_RATIO * widest {
-                widest = spread;
-                found = Some((subset.clone(), op, stats));
+            let ratio = spread_of_values(latency_column(results, subset, op, stats[0]));
+            if ratio > DISTINCT_RATIO * max_ratio {
+                max_ratio = ratio;
+                best = Some((subset.clone(), op, stats));
             }
         }
     }
 
-    let Some((mut subset, op, stats)) = found else { return Ok(Vec::new()) };
+    let Some((mut subset, op, stats)) = best else { return Ok(Vec::new()) };
     if subset.window == DURING {
         subset.step = step;
     }
@@ -98,25 +98,25 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
 
 fn latency_column(results: &Results, subset: &WindowAndClients, op: MetricOp, stat: Stat) -> Column {
     let metric = Metric::LatencyOk(op, stat);
-    let of_successes = Percentile::from_query(&subset.query(metric.clone())).expect("it is a percentile");
+    let successes_only = Percentile::from_query(&subset.query(metric.clone())).expect("it is a percentile");
     let with_failures = Percentile::from_query(&subset.query(Metric::Latency(op, stat))).expect("it is a percentile");
 
     let mut cells = vec![StoredCell::default(); results.advice.contenders.len()];
     for (setting, cell) in (0..).zip(&mut cells) {
         let Some(distributions) = results.folded.distributions(setting) else { continue };
-        let Some(times) = distributions.times(&with_failures) else { continue };
-        let failed = times.failed as f64 / times.total_count() as f64;
+        let Some(ranked) = distributions.times(&with_failures) else { continue };
+        let failed = ranked.failed as f64 / ranked.total_count() as f64;
         // If most operations fail, show the failure rate, since the few successes are not representative.
         if failed > 0.5 {
             cell.failed = Some(failed);
-        } else if let Some(latency) = Latency::cell_of(&of_successes, distributions) {
+        } else if let Some(latency) = Latency::cell_of(&successes_only, distributions) {
             *cell = StoredCell::from_cell(&latency);
         }
     }
     subset.column(metric, cells)
 }
 
-/// The ratio between a column's greatest and least value, ignoring failed cells, since failures have their own columns.
+/// Returns the ratio of a column's maximum to its minimum. Ignores failed cells, since failures have their own columns.
 fn spread_of_values(mut column: Column) -> f64 {
     column.cells.retain(|cell| cell.value.is_some());
     spread(&column.cells, 0.0)
@@ -127,16 +127,18 @@ fn only_step(results: &Results) -> io::Result<Option<String>> {
     let [step] = names.filter(|name| !PHASES.contains(name)).collect::<Vec<_>>()[..] else {
         return Ok(None);
     };
-    // Counts of operations would differ, since `during` also has the last ones before the fault.
+    // Operation counts would differ, since `during` also includes the last operations before the fault.
     let messages = Metric::Messages(MessageClass::All);
     let [in_step, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &messages)));
     Ok((in_step? == during?).then(|| step.into()))
 }
 
-/// The failures in the window in which a setting had the greatest share of them, unless whole runs show nearly as much.
+/// Returns a failure column for the window with the highest rate in any setting, unless whole runs show nearly as much.
 pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     let windows = BTreeSet::from_iter(
-        (0..results.advice.contenders.len() as u32).flat_map(|at| results.folded.windows(at)).map(|(name, _)| name),
+        (0..results.advice.contenders.len() as u32)
+            .flat_map(|setting| results.folded.windows(setting))
+            .map(|(name, _)| name),
     );
     if windows.is_empty() {
         return Ok(None);
@@ -147,8 +149,8 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     let mut sums = vec![vec![Events::default(); results.advice.contenders.len()]; names.len()];
     results.folded.visit(|run, row| {
         for (name, sums) in names.iter().zip(&mut sums) {
-            let [count, success] =
-                [Metric::Count, Metric::Success].map(|of| row.number_in(name, &of(MetricOp::Ops)).unwrap_or(0.0));
+            let [count, success] = [Metric::Count, Metric::Success]
+                .map(|metric| row.number_in(name, &metric(MetricOp::Ops)).unwrap_or(0.0));
             let sum = &mut sums[run.setting as usize];
             *sum = Events::sum(&[
                 *sum,
@@ -157,10 +159,10 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
         }
     })?;
 
-    let whole = results.advice.harms.iter().filter(|harm| harm.kind == HarmKind::FailedOperations);
-    let least = whole.map(|harm| DISTINCT_RATIO * harm.fraction).fold(OUTAGE_MIN, f64::max);
+    let whole_run_failures = results.advice.harms.iter().filter(|harm| harm.kind == HarmKind::FailedOperations);
+    let threshold = whole_run_failures.map(|harm| DISTINCT_RATIO * harm.fraction).fold(OUTAGE_MIN, f64::max);
     let worst = names.iter().zip(&sums).max_by(|a, b| greatest_share(a.1).total_cmp(&greatest_share(b.1)));
-    let Some((name, sums)) = worst.filter(|(_, sums)| greatest_share(sums) > least) else { return Ok(None) };
+    let Some((name, sums)) = worst.filter(|(_, sums)| greatest_share(sums) > threshold) else { return Ok(None) };
 
     let mut subset = WindowAndClients::new(Some(name), None);
     if *name != DURING {
@@ -174,12 +176,12 @@ fn greatest_share(by_setting: &[Events]) -> f64 {
 }
 
 fn harm_column(kind: HarmKind, subset: &WindowAndClients, by_setting: &[Events]) -> Column {
-    let shares = by_setting.iter().map(|events| (events.operations > 0).then(|| events.fraction()));
-    let cells = shares.map(StoredCell::from_value).collect();
+    let rates = by_setting.iter().map(|events| (events.operations > 0).then(|| events.fraction()));
+    let cells = rates.map(StoredCell::from_value).collect();
     Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells) }
 }
 
-/// The failures, or else the stale reads, of the two groups of clients that fare most differently in one setting.
+/// Returns failure columns, or else stale-read columns, for the two client groups that differ most in one setting.
 pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
     if !results.folded.has_groups {
         return Ok(Vec::new());
@@ -209,17 +211,17 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
     Ok(Vec::new())
 }
 
-/// How far apart the most and the least harmed clients of a setting are, and who they are, if they clearly differ.
+/// Returns the gap between a setting's most and least harmed clients, and those clients, if the gap is significant.
 fn gap_between_groups(
     sums: &BTreeMap<WindowAndClients, Vec<Events>>,
     setting: usize,
 ) -> Option<(f64, [&WindowAndClients; 2])> {
     let groups = sums.iter().map(|(subset, by_setting)| (by_setting[setting], subset));
     let active = groups.filter(|(events, _)| events.operations > 0);
-    let (most, worst) = active.clone().max_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
-    let (least, best) = active.min_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
-    if !exceeds((most.fraction(), most.operations as f64), (least.fraction(), least.operations as f64)) {
+    let (max, worst) = active.clone().max_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
+    let (min, best) = active.min_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
+    if !exceeds((max.fraction(), max.operations as f64), (min.fraction(), min.operations as f64)) {
         return None;
     }
-    Some((most.fraction() - least.fraction(), [worst, best]))
+    Some((max.fraction() - min.fraction(), [worst, best]))
 }

@@ -1,4 +1,4 @@
-//! The columns that a user has asked for. New runs and stored results give them by the same rules.
+//! Builds the columns that the user requested. New runs and stored results follow the same rules.
 
 use std::io;
 
@@ -20,7 +20,7 @@ impl Column {
         }
     }
 
-    /// One column with the cells of a number in several parts of a run.
+    /// Builds one column from the cells of a metric in several parts of a run.
     pub(crate) fn of_parts(slices: &[Slice]) -> Column {
         let mut column = Column::of_slice(&slices[0]);
         for slice in &slices[1..] {
@@ -39,16 +39,17 @@ impl Column {
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.
-    pub(crate) fn join(self, all: &mut Vec<Column>) {
-        let known = all.iter().position(|known| (&known.of, &known.narrowed) == (&self.of, &self.narrowed));
-        let column = match known.map(|at| all.remove(at)) {
-            Some(known) if known.limit.is_some() || known.average == Average::Precise => {
-                Column { asked: true, is_hidden: false, in_settle: self.in_settle, ..known }
+    pub(crate) fn join(self, columns: &mut Vec<Column>) {
+        let existing =
+            columns.iter().position(|existing| (&existing.of, &existing.narrowed) == (&self.of, &self.narrowed));
+        let column = match existing.map(|index| columns.remove(index)) {
+            Some(existing) if existing.limit.is_some() || existing.average == Average::Precise => {
+                Column { asked: true, is_hidden: false, in_settle: self.in_settle, ..existing }
             }
-            Some(known) if known.asked && self.is_hidden => known,
+            Some(existing) if existing.asked && self.is_hidden => existing,
             _ => self,
         };
-        all.push(column);
+        columns.push(column);
     }
 }
 
@@ -73,17 +74,16 @@ pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate
     Ok(slices.iter().map(Column::of_slice).collect())
 }
 
-/// For each column that counts the nodes' work, records how much of that work falls into `settle`, if it is a large
-/// part.
+/// For each column that counts work done by nodes, records the part that falls into `settle`, if it is large.
 pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &Aggregate) -> io::Result<()> {
     let has_settle = loaded.parts().has_settle;
-    let may_go_on = |query: &Query| {
+    let continues_in_settle = |query: &Query| {
         let metric = &query.metric;
         has_settle && metric.is_additive() && !metric.has_groups() && !metric.is_of_the_whole_run()
     };
     let counts = columns.iter_mut().filter(|column| column.narrowed.is_empty());
     let (queries, counts): (Vec<_>, Vec<_>) =
-        counts.filter_map(|column| Some((column.query().filter(may_go_on)?, column))).unzip();
+        counts.filter_map(|column| Some((column.query().filter(continues_in_settle)?, column))).unzip();
     for (column, sliced) in counts.into_iter().zip(of_sweep(loaded, &queries, aggregate)?) {
         column.in_settle = sliced.in_settle;
     }
@@ -98,7 +98,7 @@ pub(in crate::results) fn of_run(loaded: &Loaded, run: &Record) -> Vec<Column> {
     without_idle(slices.iter().map(Column::of_slice).collect(), &loaded.shown.columns_by_name)
 }
 
-/// Hides the idle columns that only a topic has asked for. `by_name` has the numbers of each name that was given.
+/// Hides idle columns that were requested only through a topic. `by_name` has the queries of each requested name.
 pub(in crate::results) fn without_idle(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
     let mut visible = Vec::new();
     for queries in by_name {

@@ -1,4 +1,4 @@
-//! A column for each mechanism that an axis or a step names.
+//! Builds a column for each mechanism that an axis or a script step involves.
 
 use std::io;
 
@@ -9,24 +9,24 @@ use crate::measure::Metric;
 use crate::measure::metrics::{MetricFamily, MetricOp};
 use crate::scenario::Loaded;
 
-/// The column of the metric that ranks the settings, then those of the axes, then those of the steps. A mechanism that did
-/// nothing in any setting has none.
+/// Returns the column of the ranking metric, then those for the axes, then those for the steps. Mechanisms that were
+/// idle in every setting are omitted.
 ///
 /// # Errors
-/// The numbers of the runs cannot be read.
+/// Fails if the run data cannot be read.
 pub(in crate::results) fn mechanisms(
     loaded: &Loaded,
     aggregate: &Aggregate,
     ranked: Option<&Query>,
 ) -> io::Result<Vec<Column>> {
-    // The table of cases has their recovery.
-    let (of_axes, of_steps) = if loaded.base.has_cases() {
+    // The case table already shows recovery.
+    let (axis_metrics, step_metrics) = if loaded.base.has_cases() {
         Default::default()
     } else {
         (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate))
     };
     let mut queries: Vec<_> = ranked.cloned().collect();
-    for metric in of_axes.iter().map(|(_, metric)| metric).chain(&of_steps) {
+    for metric in axis_metrics.iter().map(|(_, metric)| metric).chain(&step_metrics) {
         let query = Query { metric: metric.clone(), narrow: Narrow::default() };
         if !queries.contains(&query) {
             queries.push(query);
@@ -35,7 +35,7 @@ pub(in crate::results) fn mechanisms(
 
     let mut columns = Vec::new();
     for (query, mut column) in queries.iter().zip(asked::of_sweep(loaded, &queries, aggregate)?) {
-        // Runs count attempts only if their clients can make several.
+        // Runs count attempts only if their clients can retry.
         if query.metric == Metric::Tries(MetricOp::Ops) {
             for cell in column.cells.iter_mut().filter(|cell| cell.value.is_none()) {
                 *cell = StoredCell::from_value(Some(1.0));
@@ -43,7 +43,7 @@ pub(in crate::results) fn mechanisms(
         }
         let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
         if is_needed || column.has_news() {
-            let leads = of_axes.iter().any(|(family, metric)| match family {
+            let leads = axis_metrics.iter().any(|(family, metric)| match family {
                 // A sweep over load or hardware is about latency.
                 MetricFamily::Throughput | MetricFamily::Utilization => false,
                 MetricFamily::Recovery => *metric == query.metric || column.is_about_recovery(),
@@ -55,10 +55,11 @@ pub(in crate::results) fn mechanisms(
     Ok(columns)
 }
 
-/// A fault names the recovery from it, and a change of the members the data that moves.
+/// Returns the metrics for script steps: recovery after a fault, and data movement after a membership change.
 fn of_steps(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
     let measured = aggregate.metrics();
     let steps = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
-    let all = [Metric::SyncTime, Metric::SyncKeysBehind, Metric::MovementTime, Metric::MovementReassigned].into_iter();
-    all.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
+    let candidates =
+        [Metric::SyncTime, Metric::SyncKeysBehind, Metric::MovementTime, Metric::MovementReassigned].into_iter();
+    candidates.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
 }

@@ -1,4 +1,4 @@
-//! What a stored expectation is about.
+//! The subject of a stored expectation: a metric or a property.
 
 use crate::check::expectation::{Expectation, Over, Subject};
 use crate::encoding::record;
@@ -10,11 +10,11 @@ record! {
     #[derive(Clone, PartialEq, Eq, Debug)]
     pub(crate) struct ExpectationSubject {
         pub metric: Option<String> [Sparse],
-        /// Its name, or `all properties`.
+        /// The name of the property, or `all properties`.
         pub property: Option<String> [Sparse],
         /// Whether a run must violate the property.
         pub must_break: bool [Sparse],
-        /// Whether it is on the mean over the seeds. Since format 9.
+        /// Whether the expectation applies to the mean across seeds. Since format 9.
         pub is_of_mean: bool [Sparse],
     }
 }
@@ -31,7 +31,8 @@ impl ExpectationSubject {
         ExpectationSubject { metric, property, must_break, is_of_mean: expectation.over == Some(Over::Mean) }
     }
 
-    /// Formats 1 to 7 store only a text: `PROPERTY holds`, `PROPERTY breaks`, or one that begins with its metric.
+    /// Parses the text that formats 1 to 7 store: `PROPERTY holds`, `PROPERTY breaks`, or one that starts with a
+    /// metric.
     pub fn from_legacy_text(text: &str) -> ExpectationSubject {
         let (metric, property) = match text.rsplit_once(' ') {
             Some((property, "holds" | "breaks")) => (None, Some(property.into())),

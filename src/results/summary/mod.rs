@@ -1,4 +1,4 @@
-//! What `summary.json` holds, of a run and of a sweep, in every format.
+//! The contents of `summary.json` for runs and sweeps, in all format versions.
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
@@ -49,7 +49,7 @@ use crate::scenario::show::options::FigureOptions;
 
 pub(crate) const SUMMARY: &str = "summary.json";
 
-/// The summary of a directory of results.
+/// The summary of a result directory.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Summary {
     Run(Box<SummaryOfRun>),
@@ -57,11 +57,11 @@ pub enum Summary {
 }
 
 record! {
-    /// The numbers and verdicts of one run.
+    /// The metrics and verdicts of one run.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct SummaryOfRun {
-        /// Always 1; the manifest has the format of the results.
+        /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
         pub scenario: String,
         pub seed: u64,
@@ -69,56 +69,56 @@ record! {
         pub digest: String,
         pub status: Status,
         pub virtual_ms: f64,
-        /// Its value on each axis.
+        /// The setting's value on each axis.
         pub setting: Named<String>,
-        /// Of the whole run. One with too few samples is null, and one without data is missing.
+        /// Whole-run metrics. A metric with too few samples is null, and one without data is missing.
         pub metrics: Named<Value>,
         pub windows: Named<Named<Value>>,
         pub clients: Named<Named<Value>>,
         pub nodes: Named<Named<Value>>,
-        /// The sizes of the distributions.
+        /// The sample count of each distribution.
         pub samples: Named<u64>,
         pub faults: Vec<FaultOutcome>,
         pub steps: Vec<StepOutcome>,
         pub expect: Vec<ExpectationOfRun>,
-        /// What was asked and has no verdict. Since format 13.
+        /// The requested checks that have no verdict. Since format 13.
         pub(crate) left_out: Vec<Omission> [Sparse],
-        /// Those that the run was checked for.
+        /// The properties that the run was checked for.
         pub properties: Vec<PropertyOutcome>,
         pub notices: Vec<String>,
-        /// The notices in this file that screens treat in a way of their own, by kind. Since format 8.
+        /// The notices in this file that get special treatment in output, by kind. Since format 8.
         pub(crate) notice_kinds: NoticeKinds [Sparse],
-        /// What the configuration promises its clients.
+        /// The guarantees that the configuration gives its clients.
         pub guarantees: Vec<PropertyGuarantee> [Later],
-        /// What the scenario says of itself.
+        /// The scenario's description.
         pub about: String [Sparse],
-        /// `given`, `measured`, `fitted` or `assumed`, by the path of a value. Any other value is given.
+        /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
         pub origins: Named<String> [Sparse],
-        /// The paths of the assumed delays, on which its latencies rest.
+        /// The paths of the assumed delays that the latencies depend on.
         pub assumed_delays: Vec<String> [Sparse],
         /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
         pub assumes_one_worker: bool [Sparse],
         /// Since format 7.
         pub overview: Option<RunOverview> [Sparse],
-        /// The numbers that were asked for, each with one cell. Since format 10.
+        /// The requested metrics, with one cell each. Since format 10.
         pub columns: Vec<Column> [Sparse],
-        /// Those of `show`. Since format 10.
+        /// The figures declared in `show`. Since format 10.
         pub(crate) figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.
         pub(crate) styles: Vec<String> [Sparse],
-        /// Whether the scenario says with `show` what it is about. Since format 10.
+        /// Whether the scenario declares its focus with `show`. Since format 10.
         pub(crate) has_show: bool [Sparse],
-        /// With series or changes of the members: the faults and changes that figures shade. Since format 10.
+        /// The faults and changes that figures shade, if there are series or membership changes. Since format 10.
         pub shaded: Vec<FaultSpan> [Sparse],
-        /// The latency breakdown, if it was asked for. Since format 15.
+        /// The latency breakdown, if requested. Since format 15.
         pub(crate) tail: Option<tail::TailSummary> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],
-        /// What ran, in words. Since format 13.
+        /// A description of what was simulated. Since format 13.
         pub(crate) setup: Option<Setup> [Sparse],
-        /// What the clients saw, by phase and by group. Since format 13.
+        /// Client-observed outcomes, by phase and group. Since format 13.
         pub(crate) outcomes: Vec<Outcome> [Sparse],
-        /// The times that had not ended with the run. Since format 14.
+        /// The durations that had not ended when the run did. Since format 14.
         pub(crate) unfinished_times: Vec<UnfinishedTime> [Sparse],
         /// Missing if no fault has ended. Since format 15.
         pub(crate) replicas: Option<replicas::ReplicaStatus> [Sparse],
@@ -133,31 +133,32 @@ record! {
         pub step: String,
         pub kind: String,
         pub from_ms: f64,
-        /// Null if it lasted to the end.
+        /// Null if the fault lasted until the end of the run.
         pub to_ms: Option<f64>,
-        /// How often it took effect.
+        /// The number of times that the fault took effect.
         pub hits: u64,
-        /// Whether it is a crash that takes data, so that its hits include keys. Since format 7.
+        /// Whether this is a crash that loses data, so that `hits` includes keys. Since format 7.
         pub loses_data: bool [Sparse],
-        /// Whether it is a cut between connections, so that its hits may have arrived later. Since format 7.
+        /// Whether this is a network partition with connections, so that affected messages may arrive later. Since
+        /// format 7.
         pub holds_messages: bool [Sparse],
-        /// The operations that failed while it lasted.
+        /// The number of operations that failed during the fault.
         pub failures: Option<u64> [Sparse],
-        /// `recovery.time`: from its end until all copies were restored; null if that did not happen.
+        /// `recovery.time`: from the end of the fault until all replicas were restored; null if they never were.
         pub recovery_ms: Option<Value> [Sparse],
-        /// Whether the run ended while copies were missing and something was still at work that may restore them.
+        /// Whether the run ended with replicas missing while a mechanism that may restore them was still active.
         pub cut_short: bool [Sparse],
-        /// `recovered.after`, if the run waits for it: from its end until its nodes were trusted and had their hints; null if
-        /// that did not happen.
+        /// `recovered.after`, if the run waits for it: from the end of the fault until its nodes were trusted and had
+        /// their hints; null if that never happened.
         pub recovered_ms: Option<Value> [Sparse],
-        /// The nodes that it hit, if they are three at most.
+        /// The affected nodes, if there are at most three.
         pub nodes: Vec<String> [Sparse],
-        /// Those of `failures` that had begun before it.
+        /// The number of `failures` that began before the fault.
         pub failures_begun_before: u64 [Sparse],
-        /// Whether it began in the warm-up, which `failures` then includes.
+        /// Whether the fault began during warm-up, which `failures` then includes.
         pub in_warmup: bool [Sparse],
-        /// `sync.time`: from its end until all owners could serve the acknowledged writes; null if that did not happen.
-        /// Since format 15.
+        /// `sync.time`: from the end of the fault until all owners could serve the acknowledged writes; null if that
+        /// never happened. Since format 15.
         pub sync_ms: Option<Value> [Sparse],
     }
 }
@@ -173,11 +174,11 @@ record! {
         pub latency_ms: Option<f64> [Sparse],
         pub coordinator: Option<String> [Sparse],
         pub stale: Option<bool> [Sparse],
-        /// Whether its own expectations passed.
+        /// Whether the step's own expectations passed.
         pub held: Option<bool> [Sparse],
-        /// Those that did not.
+        /// The expectations that failed.
         pub broken: Vec<String> [Sparse],
-        /// Whether it looks into a node, and is no operation.
+        /// Whether the step is an inspection rather than an operation.
         pub inspects: bool [Sparse],
     }
 }
@@ -190,17 +191,17 @@ record! {
         pub text: String,
         pub value: Option<Value> [Sparse],
         pub unit: Option<Unit> [Sparse],
-        /// Null if it is inconclusive.
+        /// Null if inconclusive.
         pub held: Verdict,
         pub because: String [Sparse],
         pub claim: Option<String> [Sparse],
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
-        /// Of a metric. Since format 10.
+        /// The display text of a metric expectation. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
-        /// `because` without the value or the name of the property, if it repeats either. Since format 15.
+        /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
-        /// `held` in more detail. Since format 11.
+        /// A more detailed form of `held`. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
     }
 }
@@ -212,92 +213,94 @@ record! {
     pub struct PropertyOutcome {
         pub name: String,
         pub asserted: bool,
-        /// Null if it is inconclusive.
+        /// Null if inconclusive.
         pub violations: Option<u64>,
-        /// Why it is not asserted, or else what was seen.
+        /// The reason that the property is not asserted, or else what was observed.
         pub because: Option<String> [Sparse],
     }
 }
 
 record! {
-    /// The settings of a sweep, its verdicts and its advice.
+    /// The settings, verdicts and advice of a sweep.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct SummaryOfSweep {
-        /// Always 1; the manifest has the format of the results.
+        /// Always 1; the format version of the results is in the manifest.
         pub format: u32,
         pub scenario: String,
         pub about: String,
         pub status: Status,
-        /// Those that any setting has.
+        /// The seeds used by any setting.
         pub seeds: Vec<u64>,
-        /// The confidence level of the interval of a median over all seeds.
+        /// The confidence level of the interval for a median across all seeds.
         pub level: Option<f64> [Sparse],
         pub axes: Vec<AxisOfSweep>,
         pub settings: Vec<SettingOfSweep>,
-        /// Combinations of values that make no valid scenario.
+        /// Combinations of axis values that are not a valid scenario.
         pub skipped: Vec<SkippedSetting>,
         pub expect: Vec<ExpectationOfSweep>,
-        /// What was asked and has no verdict, besides `skipped`. Since format 13.
+        /// The requested checks that have no verdict, other than `skipped`. Since format 13.
         pub(crate) left_out: Vec<Omission> [Sparse],
-        /// If any settings compete.
+        /// The Pareto frontier, if any settings compete.
         pub frontier: Option<Frontier> [Sparse],
-        /// The sentences of the frontier.
+        /// The sentences that describe the frontier.
         pub statements: Vec<String>,
         /// Runs in which the simulator failed.
         pub failed: Vec<FailedRun> [Sparse],
         pub notices: Vec<String>,
-        /// The notices in this file that screens treat in a way of their own, by kind. Since format 8.
+        /// The notices in this file that get special treatment in output, by kind. Since format 8.
         pub(crate) notice_kinds: NoticeKinds [Sparse],
-        /// By setting, then by kind.
+        /// Sorted by setting, then by kind.
         pub harms: Vec<Harm> [Later],
-        /// If there are bounds.
+        /// The recommendation, if there are bounds.
         pub answer: Option<Answer> [Sparse],
-        /// Whether views leave the answer out, because nobody asked for a choice and the seeds are too few for one.
-        /// Since format 10.
+        /// Whether views omit `answer`, because no choice was requested and there are too few seeds for one. Since
+        /// format 10.
         pub(crate) is_answer_hidden: bool [Sparse],
-        /// Whether the program has decided how many seeds to run, for a choice or a precision. Since format 14.
+        /// Whether the program chose the number of seeds, to reach a choice or a precision. Since format 14.
         pub(crate) chooses_its_seeds: bool [Sparse],
-        /// If a precision was asked for.
+        /// Present if a precision was requested.
         pub precision: Option<Precision> [Sparse],
-        /// The table of `--details`, with the columns that tell the settings apart first.
+        /// The `--details` table, starting with the columns that distinguish the settings.
         pub columns: Vec<Column> [Sparse],
-        /// Of gets and of puts, the highest percentile that each setting has the samples for. Since format 8.
+        /// For gets and puts, the highest percentile for which every setting has enough samples. Since format 8.
         pub tail_latencies: Vec<Column> [Sparse],
-        /// If R or W varies and there are faults: each setting without them, and from the first on. Since format 12.
+        /// If R or W varies and there are faults, each setting without faults and from the first fault on. Since
+        /// format 12.
         pub(crate) phases: Vec<Phase> [Sparse],
-        /// If R or W varies and reads or writes are too few for P99.9: the seeds that would do. Since format 12.
+        /// If R or W varies and there are too few reads or writes for P99.9, the seeds needed. Since format 12.
         pub(crate) seeds_for_p999: Option<u64> [Sparse],
         /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
         pub assumes_one_worker: bool [Sparse],
         /// Whether any run simulated only a sample of its keys and operations. Since format 9.
         pub is_sampled: bool [Sparse],
-        /// If an axis has cases: their table for each candidate.
+        /// If an axis has cases, the case table of each candidate.
         pub cases: Vec<CaseTable> [Sparse],
-        /// The failures by reason, the losses by cause and the rarer harms in all runs together, by the name of their
-        /// metric. Zeros are left out, except `resurrected.lasting` beside `resurrected.items`.
+        /// Totals across all runs, by metric name: failures by reason, losses by cause and the rarer harms. Zeros are
+        /// omitted, except `resurrected.lasting` next to `resurrected.items`.
         pub totals: Named<Value> [Sparse],
-        /// Whether steps of the script have expectations of their own.
+        /// Whether any script step has its own expectations.
         pub has_step_expectations: bool [Sparse],
-        /// The first such step that was violated, in each run that has one.
+        /// The first violated step of each run that has one.
         pub violated_steps: Vec<ViolatedStep> [Sparse],
-        /// The first ten runs that by themselves violate an expectation or a step. Since format 12.
+        /// The first ten runs that individually violate an expectation or a step. Since format 12.
         pub violating_runs: Vec<ViolatingRun> [Sparse],
-        /// The latency breakdown, if it was asked for. Since format 15.
+        /// The latency breakdown, if requested. Since format 15.
         pub(crate) tail: Option<tail::TailSummary> [Sparse],
-        /// Those of `show`. Since format 10.
+        /// The figures declared in `show`. Since format 10.
         pub(crate) figures: Vec<FigureOptions> [Sparse],
         /// The rules of `show.style`. Since format 12.
         pub(crate) styles: Vec<String> [Sparse],
-        /// Whether the scenario says with `show` what it is about. Since format 10.
+        /// Whether the scenario declares its focus with `show`. Since format 10.
         pub(crate) has_show: bool [Sparse],
-        /// What ran, in words. Since format 13.
+        /// A description of what was simulated. Since format 13.
         pub(crate) setup: Option<Setup> [Sparse],
-        /// What the clients saw, by setting, by phase and by group. Since format 13.
+        /// Client-observed outcomes, by setting, phase and group. Since format 13.
         pub(crate) outcomes: Vec<Outcome> [Sparse],
-        /// The number that ranks the settings, and one for each mechanism that an axis or a step names. Since format 13.
+        /// The metric that ranks the settings, and one for each mechanism that an axis or step involves. Since
+        /// format 13.
         pub(crate) mechanisms: Vec<Column> [Sparse],
-        /// The topics that had work, the most relevant first. Since format 14.
+        /// The active topics, most relevant first. Since format 14.
         pub(crate) topics: Vec<String> [Sparse],
     }
 }
@@ -309,13 +312,13 @@ record! {
     pub struct AxisOfSweep {
         pub name: String,
         pub values: Vec<String>,
-        /// Of rates, durations and sizes: `per_s`, `ms`, `bytes` or `bytes_per_s`.
+        /// For rates, durations and sizes: `per_s`, `ms`, `bytes` or `bytes_per_s`.
         pub unit: Option<String> [Sparse],
         /// Each value in that unit.
         pub numbers: Vec<Option<f64>> [Sparse],
-        /// Whether it varies the load.
+        /// Whether the axis varies the load.
         pub load: bool [Sparse],
-        /// Whether its points are cases that must all pass.
+        /// Whether the points are cases that must all pass.
         pub cases: bool [Sparse],
     }
 }
@@ -326,48 +329,48 @@ record! {
     #[non_exhaustive]
     pub struct SettingOfSweep {
         pub setting: usize,
-        /// Its value on each axis.
+        /// The setting's value on each axis.
         pub values: Named<String>,
         pub n: u8,
         pub r: u8,
         pub w: u8,
         pub quorum: Quorum,
         pub nodes: usize,
-        /// If R or W is a consistency level.
+        /// Present if R or W is a consistency level.
         pub levels: Option<Levels> [Sparse],
-        /// What the configuration promises its clients.
+        /// The guarantees that the configuration gives its clients.
         pub guarantees: Vec<PropertyGuarantee> [Later],
         /// `N=3 R=1 W=2`, and `axis=value` for other axes.
         pub name: String [Later],
         pub runs: usize [Later],
-        /// The totals of the harms that `harms` does not have, by kind. Zeros are left out. Since format 8.
+        /// The totals of harms not listed in `harms`, by kind. Zeros are omitted. Since format 8.
         pub other_harms: Named<u64> [Sparse],
-        /// How many runs had each of them. Since format 14.
+        /// The number of runs with each of those harms. Since format 14.
         pub(crate) runs_with_other_harms: Named<usize> [Sparse],
         /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs. Missing
         /// if the runs had no checker. Since format 15.
         pub(crate) keys_in_repair: Option<u64> [Sparse],
-        /// With series: the faults that all its runs have at the same time. Since format 10.
+        /// If there are series, the faults that occur at the same time in all runs. Since format 10.
         pub faults: Vec<FaultSpan> [Sparse],
-        /// Whether its runs have further faults, which differ between them.
+        /// Whether there are additional faults that differ between runs.
         pub has_other_faults: bool [Sparse],
-        /// The copies in each region, if N is given by region. Since format 10.
+        /// The number of replicas in each region, if N is given by region. Since format 10.
         pub per_region: Vec<u32> [Sparse],
-        /// Whether its runs end with their load. Since format 10.
+        /// Whether the runs end when their load does. Since format 10.
         pub(crate) lacks_settle: bool [Sparse],
         /// The steps of a short script, in a sweep of a few single runs. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],
-        /// What to know about this setting and its runs. Of notices that differ only in their numbers it has the first.
+        /// Notices about this setting and its runs. Of those that differ only in their numbers, the first is kept.
         pub notices: Vec<String> [Sparse],
-        /// `given`, `measured`, `fitted` or `assumed`, by the path of a value. Any other value is given.
+        /// Maps the path of a value to `given`, `measured`, `fitted` or `assumed`. Unlisted values are given.
         pub origins: Named<String> [Sparse],
-        /// The paths of the assumed delays, on which its latencies rest.
+        /// The paths of the assumed delays that the latencies depend on.
         pub assumed_delays: Vec<String> [Sparse],
     }
 }
 
 record! {
-    /// A step that did not come out as its own expectations say.
+    /// A step that violated its own expectations.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct ViolatedStep {
@@ -378,24 +381,24 @@ record! {
 }
 
 record! {
-    /// R and W as they are written.
+    /// R and W as written in the scenario.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Levels {
         pub r: String,
         pub w: String,
-        /// Which reads have a replica in common with which writes.
+        /// Which read and write quorums intersect.
         pub overlap: Overlap,
     }
 }
 
 impl Levels {
-    /// Stands between the levels of groups of clients that differ.
+    /// Separates the levels of client groups that differ.
     pub(crate) const SEPARATOR: &str = crate::campaign::LEVEL_SEPARATOR;
 }
 
 record! {
-    /// A combination of values that was not run.
+    /// A combination of axis values that was not run.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct SkippedSetting {
@@ -413,23 +416,23 @@ record! {
         pub setting: usize,
         pub value: Value,
         pub unit: Option<Unit> [Sparse],
-        /// Null if it is inconclusive.
+        /// Null if inconclusive.
         pub held: Verdict,
         pub because: String,
         pub claim: Option<String>,
-        /// The number of the expectation in the scenario, from 0.
+        /// The zero-based index of the expectation in the scenario.
         pub expectation: usize [Later],
         /// The first seed that violated it. Since format 8.
         pub seed: Option<u64> [Sparse],
         /// Since format 8.
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
-        /// Of a metric. Since format 10.
+        /// The display text of a metric expectation. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
-        /// `because` without the value or the name of the property, if it repeats either. Since format 15.
+        /// `because` without the value or property name, if it repeats either. Since format 15.
         pub(crate) short_reason: Option<String> [Sparse],
-        /// `held` in more detail. Since format 11.
+        /// A more detailed form of `held`. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
-        /// The lowest and the highest value, if seeds were judged one by one and none is named. Since format 11.
+        /// The lowest and highest values, if seeds were checked individually and none is named. Since format 11.
         pub(crate) seeds_range: Vec<expectation_words::SeedValue> [Sparse],
     }
 }
@@ -452,12 +455,12 @@ record! {
         pub setting: u32,
         pub seed: u64,
         pub because: String,
-        /// The command that repeats it.
+        /// The command that replays the run.
         pub replay: String,
     }
 }
 
-/// The JSON Schema of `summary.json` and `manifest.json`.
+/// Returns the JSON Schema of `summary.json` and `manifest.json`.
 pub(crate) fn schema() -> Json {
     json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
@@ -478,49 +481,49 @@ impl SummaryOfRun {
         self.add_notices(notices);
     }
 
-    /// The count of a harm, if it occurred.
+    /// Returns the count of a harm, if it occurred.
     pub(crate) fn harm(&self, kind: CheckHarmKind) -> Option<u64> {
         Some(kind.events(&|metric| self.metric(metric))?.count).filter(|count| *count > 0)
     }
 
-    /// A metric of the whole run, if it has a value.
+    /// Returns a whole-run metric, if it has a value.
     pub(crate) fn metric(&self, metric: &Metric) -> Option<f64> {
         self.metrics.get(&metric.column())?.number()
     }
 }
 
 impl SettingOfSweep {
-    /// `N=3`, or `N=3 per region`.
+    /// Returns a label such as `N=3` or `N=3 per region`.
     pub(crate) fn n_label(&self) -> String {
         format!("N={}", crate::campaign::copies_label(self.n, &self.per_region))
     }
 
     /// Adds a run's `divergent_keys.end` to `keys_in_repair`, unless the run counts them as lasting.
-    pub(in crate::results) fn count_keys_in_repair(&mut self, number: impl Fn(&Metric) -> Option<f64>) {
-        let Some(divergent) = number(&Metric::DivergentKeysEnd) else { return };
+    pub(in crate::results) fn count_keys_in_repair(&mut self, metric_value: impl Fn(&Metric) -> Option<f64>) {
+        let Some(divergent) = metric_value(&Metric::DivergentKeysEnd) else { return };
         let total = self.keys_in_repair.get_or_insert(0);
-        if number(&Metric::DivergentKeysLasting).is_none() {
+        if metric_value(&Metric::DivergentKeysLasting).is_none() {
             *total += divergent as u64;
         }
     }
 
-    /// Whether the runs had the checker, without which `other_harms` are unknown.
+    /// Returns whether the runs had the checker, without which `other_harms` are unknown.
     pub(crate) fn has_checker(&self) -> bool {
         self.keys_in_repair.is_some()
     }
 
-    /// The kinds of `other_harms`, with their totals.
+    /// Returns the kinds in `other_harms`, with their totals.
     pub(crate) fn other_damage(&self) -> impl Iterator<Item = (CheckHarmKind, u64)> {
         CheckHarmKind::others().filter_map(|kind| Some((kind, *self.other_harms.get(kind.key())?)))
     }
 
-    /// Whether the configuration rules a harm out.
+    /// Returns whether the configuration rules out a harm.
     pub(crate) fn rules_out(&self, kind: CheckHarmKind) -> bool {
         let property = kind.declaration().ruled_out_by.map(|property| property.name());
         self.guarantees.iter().any(|guarantee| guarantee.guaranteed && Some(&*guarantee.property) == property)
     }
 
-    /// The caveat to add when reporting that this harm is ruled out, if any.
+    /// Returns the caveat to add when reporting that this harm is ruled out, if any.
     pub(crate) fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
         if kind != CheckHarmKind::StaleReads || !self.rules_out(kind) || self.rules_out(CheckHarmKind::LostWrites) {
             return None;
@@ -531,7 +534,7 @@ impl SettingOfSweep {
 
 #[cfg(feature = "cli")]
 impl Summary {
-    /// What was asked and has no verdict.
+    /// Returns the requested checks that have no verdict.
     pub(crate) fn omissions(&self) -> Vec<Omission> {
         match self {
             Summary::Run(run) => run.left_out.clone(),
@@ -551,21 +554,20 @@ impl SkippedSetting {
 }
 
 impl SummaryOfSweep {
-    /// The first violating runs, whose commands screens and reports give. A sweep that seeks an answer expects
-    /// some, so one will do.
+    /// Returns the first violating runs, whose commands are shown in output and reports. A sweep that seeks a
+    /// recommendation expects violations, so one is enough.
     #[cfg(feature = "cli")]
     pub(crate) fn runs_to_repeat(&self) -> impl Iterator<Item = &ViolatingRun> {
         self.violating_runs.iter().take(if self.answer.is_none() || self.is_answer_hidden { 3 } else { 1 })
     }
 
-    /// Takes the properties that runs have violated, each with its setting. Returns whether any was guaranteed.
+    /// Withdraws the guarantees for the violated `(setting, property)` pairs. Returns whether any was guaranteed.
     pub(crate) fn withdraw_guarantees(&mut self, violated: &BTreeSet<(usize, Property)>) -> bool {
         let mut notices: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for described in &mut self.settings {
-            for notice in
-                withdraw(&mut described.guarantees, &|property| violated.contains(&(described.setting, property)))
+        for setting in &mut self.settings {
+            for notice in withdraw(&mut setting.guarantees, &|property| violated.contains(&(setting.setting, property)))
             {
-                notices.entry(notice.text).or_default().push(described.name.clone());
+                notices.entry(notice.text).or_default().push(setting.name.clone());
             }
         }
         let is_single = self.settings.len() == 1;
@@ -579,7 +581,7 @@ impl SummaryOfSweep {
         !notices.is_empty()
     }
 
-    /// The summary as views show it: without the answer if that is hidden.
+    /// Returns the summary for display, without `answer` if that is hidden.
     pub(crate) fn as_shown(&self) -> Cow<'_, SummaryOfSweep> {
         if self.is_answer_hidden {
             Cow::Owned(SummaryOfSweep { answer: None, ..self.clone() })
@@ -588,19 +590,19 @@ impl SummaryOfSweep {
         }
     }
 
-    /// Whether all operations of the sweep are steps in the stored scripts of its settings.
+    /// Returns whether all operations of the sweep are steps in its settings' stored scripts.
     pub(crate) fn is_script(&self) -> bool {
         let steps = |setting: usize| self.settings.get(setting).map_or(0, |setting| setting.script.len() as u64);
         self.settings.iter().all(|setting| !setting.script.is_empty())
             && self.harms.iter().all(|harm| harm.operations <= steps(harm.setting))
     }
 
-    /// Whether any operation failed or never ended.
+    /// Returns whether any operation failed or never ended.
     pub(crate) fn has_failures(&self) -> bool {
         self.harms.iter().any(|harm| harm.kind.in_catalogue() == CheckHarmKind::FailedOperations && harm.total > 0)
     }
 
-    /// A failure reason, a cause of losses or a rarer harm in all runs together; `None` for 0.
+    /// Returns the total of a failure reason, loss cause or rarer harm across all runs, or `None` for 0.
     pub(crate) fn total(&self, metric: &Metric) -> Option<f64> {
         self.totals.get(&metric.column())?.number()
     }
@@ -608,23 +610,23 @@ impl SummaryOfSweep {
         self.axes.iter().any(|axis| axis.cases)
     }
 
-    /// What a setting is called.
+    /// Returns the name of a setting.
     pub(crate) fn name_of(&self, setting: usize) -> &str {
         self.settings.get(setting).map_or("", |setting| &setting.name)
     }
 
-    /// The assumed delays of any setting, each once.
+    /// Returns the assumed delays of all settings, without duplicates.
     pub(crate) fn assumed_delays(&self) -> Vec<String> {
-        let mut all: Vec<String> = Vec::new();
+        let mut paths: Vec<String> = Vec::new();
         for path in self.settings.iter().flat_map(|setting| &setting.assumed_delays) {
-            if !all.contains(path) {
-                all.push(path.clone());
+            if !paths.contains(path) {
+                paths.push(path.clone());
             }
         }
-        all
+        paths
     }
 
-    /// Sets the frontier with its sentences.
+    /// Sets the frontier and the sentences that describe it.
     pub(super) fn set_frontier(&mut self, frontier: Option<Frontier>) {
         self.statements = frontier.as_ref().map_or_else(Vec::new, frontier_sentences);
         self.frontier = frontier;
@@ -636,14 +638,14 @@ fn frontier_sentences(frontier: &Frontier) -> Vec<String> {
     frontier.statements.iter().chain(dominated).chain(&frontier.notes).cloned().collect()
 }
 
-/// A measured number.
+/// A metric value as stored in result files.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Value {
-    /// A count, or bytes.
+    /// A count or a number of bytes.
     Whole(i64),
     /// A number with at most six decimals.
     Decimal(f64),
-    /// There are too few samples, or it is a time that was never reached.
+    /// Too few samples, or a duration that never ended.
     Unknown,
 }
 
@@ -652,21 +654,21 @@ impl Value {
         let Some(value) = value.filter(|value| value.is_finite()) else { return Value::Unknown };
         let text = if unit == Unit::Risk { format!("{value:.5e}") } else { plain(value) };
         match text.parse() {
-            Ok(whole) if matches!(unit, Unit::Count | Unit::Bytes) => Value::Whole(whole),
+            Ok(integer) if matches!(unit, Unit::Count | Unit::Bytes) => Value::Whole(integer),
             _ => text.parse().map_or(Value::Unknown, Value::Decimal),
         }
     }
 
     pub fn number(self) -> Option<f64> {
         match self {
-            Value::Whole(whole) => Some(whole as f64),
+            Value::Whole(integer) => Some(integer as f64),
             Value::Decimal(decimal) => Some(decimal),
             Value::Unknown => None,
         }
     }
 }
 
-/// A time or a share with the six decimals of files.
+/// Rounds a duration or fraction to the six decimals of result files.
 pub(super) fn with_six_decimals(value: f64) -> f64 {
     plain(value).parse().unwrap_or(value)
 }
@@ -676,7 +678,7 @@ impl Encoded for Value {
 
     fn encode(&self) -> Json {
         match self {
-            Value::Whole(whole) => json!(whole),
+            Value::Whole(integer) => json!(integer),
             Value::Decimal(decimal) => decimal.encode(),
             Value::Unknown => Json::Null,
         }

@@ -1,4 +1,4 @@
-//! `summary.json` of a run: its numbers, flat where it can be.
+//! Builds the `summary.json` of a single run, keeping its metrics flat where possible.
 
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::under_way;
@@ -36,35 +36,35 @@ use crate::results::summary::expectation_kind::ExpectationSubject;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::Spec;
 
-/// The contents of a run's summary besides its numbers.
+/// The contents of a run's summary other than its metrics.
 #[derive(Clone, Copy, Debug)]
 pub struct RunDescription<'a> {
-    /// Name of the scenario.
+    /// The name of the scenario.
     pub scenario: &'a str,
-    /// Axes and labels of the setting.
+    /// The setting's `(axis, label)` pairs.
     pub setting: &'a [(String, String)],
     /// `held`, `broken` or `inconclusive`.
     pub status: &'a str,
     /// The verdicts on the expectations.
     pub judgements: &'a [Judgement],
-    /// The properties that it was checked for.
+    /// The properties that the run was checked for.
     pub properties: &'a [Inspection],
     /// Caveats about the scenario.
     pub notices: &'a [String],
 }
 
-/// A number as result files store it: an integer for counts and bytes, and a decimal otherwise.
+/// Encodes a number for result files: an integer for counts and bytes, and a decimal otherwise.
 pub fn number(value: f64, unit: Unit) -> Json {
     Value::of(Some(value), unit).encode()
 }
 
-/// A scope's metrics.
-pub(in crate::results) fn metrics(measured: &Measured, scope: &Scope, wanted: fn(&Metric) -> bool) -> Named<Value> {
-    let values = measured.values_where(scope, wanted).into_iter();
+/// Returns the metrics of a scope that `filter` accepts.
+pub(in crate::results) fn metrics(measured: &Measured, scope: &Scope, filter: fn(&Metric) -> bool) -> Named<Value> {
+    let values = measured.values_where(scope, filter).into_iter();
     values.map(|(metric, value)| (metric.column(), Value::of(value.number(), metric.unit()))).collect()
 }
 
-/// A verdict as result files store it: `null` if it is inconclusive.
+/// Converts a verdict to its stored form, which is `null` if inconclusive.
 pub(crate) fn held(verdict: Verdict) -> Option<bool> {
     match verdict {
         Verdict::Held => Some(true),
@@ -73,7 +73,7 @@ pub(crate) fn held(verdict: Verdict) -> Option<bool> {
     }
 }
 
-/// Whether a metric describes the nodes as a group, and has no value for a single node.
+/// Returns whether a metric describes the nodes as a group, and so has no value for a single node.
 fn is_of_nodes_together(metric: &Metric) -> bool {
     matches!(
         metric,
@@ -94,18 +94,18 @@ fn is_of_nodes_together(metric: &Metric) -> bool {
 }
 
 fn is_of_a_client(metric: &Metric) -> bool {
-    let of_all = matches!(metric, Metric::RoutingExtraHops | Metric::RoutingMisrouted | Metric::RoutingRedirects);
-    metric.narrowing() == Narrowing::Client && !of_all
+    let is_global = matches!(metric, Metric::RoutingExtraHops | Metric::RoutingMisrouted | Metric::RoutingRedirects);
+    metric.narrowing() == Narrowing::Client && !is_global
 }
 
 fn is_of_a_node(metric: &Metric) -> bool {
     metric.narrowing() == Narrowing::Node && !is_of_nodes_together(metric)
 }
 
-/// The summary of a run of a campaign as a value.
+/// Builds the complete summary of one run of a campaign.
 ///
 /// # Panics
-/// If the run did not keep its numbers.
+/// Panics if the run did not keep its measurements.
 pub(crate) fn of_campaign(
     campaign: &Campaign,
     notices: &[String],
@@ -117,14 +117,14 @@ pub(crate) fn of_campaign(
     let setting = &loaded.settings[run.setting as usize];
     let values: Vec<_> = setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
     let properties = &expect::inspections(loaded, expectations, run);
-    let about =
+    let description =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
-    let tested = Tested { expectations, of_setting: &|_| run.opportunities() };
-    let measured = of_run(&about, config, run);
+    let opportunities = Tested { expectations, of_setting: &|_| run.opportunities() };
+    let base_summary = of_run(&description, config, run);
     let with_subject = |judgement: &Judgement| ExpectationOfRun {
         subject: expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
-        words: expectation_words(judgement, campaign, &measured),
-        decision: Some(tested.decision(judgement)),
+        words: expectation_words(judgement, campaign, &base_summary),
+        decision: Some(opportunities.decision(judgement)),
         ..expectation(judgement)
     };
     let mut summary = SummaryOfRun {
@@ -144,35 +144,35 @@ pub(crate) fn of_campaign(
         assumed_delays: assumed_delays(&setting.spec),
         assumes_one_worker: loaded.assumes_one_worker,
         setup: Some(Setup::new(loaded, &[&setting.spec], &[run.seed])),
-        ..measured
+        ..base_summary
     };
-    // One run of a sweep answers only a part of what the sweep was asked.
+    // A single run of a sweep covers only part of what the sweep was asked to check.
     if let [_] = loaded.settings[..] {
         let checklist = campaign.checklist(judgements);
         summary.status = checklist.status(summary.status);
         summary.left_out = checklist.omissions;
     }
-    let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
-    let of_bounds = under_way::notices(loaded, expectations, &kept, judgements);
-    summary.add_notices([loaded.typed(notices), run.end.typed_notices(), of_bounds].concat());
+    let summaries = RunSummaries::collect(&campaign.checks, [run.kept()]);
+    let bound_notices = under_way::notices(loaded, expectations, &summaries, judgements);
+    summary.add_notices([loaded.typed(notices), run.end.typed_notices(), bound_notices].concat());
     summary.withdraw_violated_guarantees();
     summary
 }
 
-/// A single run can say how long a time had lasted that had not ended.
+/// Formats an expectation. For a duration that never ended, a single run can report the elapsed time.
 fn expectation_words(judgement: &Judgement, campaign: &Campaign, run: &SummaryOfRun) -> Option<ExpectationWords> {
-    let mut words = ExpectationWords::from_judgement(judgement, campaign)?;
+    let mut text = ExpectationWords::from_judgement(judgement, campaign)?;
     if let Subject::Metric { query, versus: None, .. } = &campaign.expectations[judgement.expectation as usize].subject
         && let Some(time) = unfinished::find(&run.unfinished_times, query)
     {
-        words.measured = time.words();
+        text.measured = time.words();
     }
-    Some(words)
+    Some(text)
 }
 
 pub(in crate::results) fn origins(spec: &Spec) -> Named<String> {
-    let word = |origin| Decode::encode(origin).as_str().unwrap_or_default().to_string();
-    spec.origins.iter().map(|(path, origin)| (path.to_string(), word(origin))).collect()
+    let origin_name = |origin| Decode::encode(origin).as_str().unwrap_or_default().to_string();
+    spec.origins.iter().map(|(path, origin)| (path.to_string(), origin_name(origin))).collect()
 }
 
 pub(in crate::results) fn assumed_delays(spec: &Spec) -> Vec<String> {
@@ -180,44 +180,44 @@ pub(in crate::results) fn assumed_delays(spec: &Spec) -> Vec<String> {
 }
 
 /// Builds a run's summary with the status from its verdicts. Fields that need the scenario are left empty.
-pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
+pub(crate) fn of_run(description: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
-    let all = Scope::default();
-    let windows = config.windows.iter().enumerate().skip(1).filter(|(number, _)| measured.was_open(*number as u32));
-    let windows = windows.map(|(number, window)| {
-        let scope = Scope { window: number as u32, ..Scope::default() };
+    let whole_run = Scope::default();
+    let windows = config.windows.iter().enumerate().skip(1).filter(|(index, _)| measured.was_open(*index as u32));
+    let windows = windows.map(|(index, window)| {
+        let scope = Scope { window: index as u32, ..Scope::default() };
         (window.name.clone(), metrics(measured, &scope, |metric| !metric.is_of_the_whole_run()))
     });
-    let clients = group_names(config).enumerate().map(|(number, name)| {
-        let scope = Scope { client: Some(GroupId(number as u16)), ..Scope::default() };
+    let clients = group_names(config).enumerate().map(|(index, name)| {
+        let scope = Scope { client: Some(GroupId(index as u16)), ..Scope::default() };
         (name.into(), metrics(measured, &scope, is_of_a_client))
     });
-    let nodes = config.node_names.iter().enumerate().map(|(number, name)| {
-        let scope = Scope { nodes: Some(vec![NodeId(number as u32)]), ..Scope::default() };
+    let nodes = config.node_names.iter().enumerate().map(|(index, name)| {
+        let scope = Scope { nodes: Some(vec![NodeId(index as u32)]), ..Scope::default() };
         (name.clone(), metrics(measured, &scope, is_of_a_node))
     });
-    let judgements = || about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
+    let judgements = || description.judgements.iter().filter(|judgement| judgement.setting == run.setting);
     let recoveries = if config.awaits_recovery() { &measured.end().recoveries[..] } else { &[] };
     let table = sources::run_table(config, measured);
     SummaryOfRun {
         format: 1,
-        scenario: about.scenario.into(),
+        scenario: description.scenario.into(),
         seed: run.seed,
         digest: format!("{:032x}", run.end.digest),
         status: Status::of(judgements(), run.has_broken_step()),
         virtual_ms: with_six_decimals(run.end.ended_at.as_ms()),
-        setting: Named(about.setting.to_vec()),
-        metrics: metrics(measured, &all, |_| true),
+        setting: Named(description.setting.to_vec()),
+        metrics: metrics(measured, &whole_run, |_| true),
         windows: windows.collect(),
         clients: clients.collect(),
         nodes: nodes.collect(),
-        samples: Named(measured.samples(&all)),
+        samples: Named(measured.samples(&whole_run)),
         faults: run.end.faults.iter().map(|span| fault(config, span, measured, recoveries)).collect(),
         steps: run.end.steps.iter().map(|result| step(config, result)).collect(),
         expect: judgements().map(expectation).collect(),
         left_out: Vec::new(),
-        properties: about.properties.iter().map(property).collect(),
-        notices: [about.notices, &run.end.notices].concat(),
+        properties: description.properties.iter().map(property).collect(),
+        notices: [description.notices, &run.end.notices].concat(),
         notice_kinds: run.end.notice_kinds.clone(),
         guarantees: Vec::new(),
         about: String::new(),
@@ -246,8 +246,8 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
 fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoveries: &[RecoveryResult]) -> FaultOutcome {
     // Use a binary search: recoveries are sorted by start time, and there may be a million.
     let first = recoveries.partition_point(|recovery| Some(recovery.from) < fault.to);
-    let mut at_its_end = recoveries[first..].iter().take_while(|recovery| Some(recovery.from) == fault.to);
-    let recovery = at_its_end.find(|recovery| recovery.step == fault.step);
+    let mut starting_at_end = recoveries[first..].iter().take_while(|recovery| Some(recovery.from) == fault.to);
+    let recovery = starting_at_end.find(|recovery| recovery.step == fault.step);
     let nodes = match config.steps.get(fault.step as usize).map(|step| &step.action) {
         Some(Action::Fault(fault)) if fault.nodes().len() <= 3 => fault.nodes().to_vec(),
         _ => Vec::new(),
@@ -268,8 +268,8 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
             _ => false,
         }),
         failures: Some(measured.failures_during(fault) * measured.sample()),
-        recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
-        sync_ms: measured.sync_time_after(fault).map(|took| Value::of(took.number(), Unit::Ms)),
+        recovery_ms: measured.recovery_from(fault).map(|duration| Value::of(duration.number(), Unit::Ms)),
+        sync_ms: measured.sync_time_after(fault).map(|duration| Value::of(duration.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),
         recovered_ms: recovery
             .map(|recovery| Value::of(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),
@@ -279,7 +279,7 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
     }
 }
 
-/// How a file writes the action.
+/// Returns the name of an action in result files.
 fn kind(action: &Action) -> &'static str {
     match action {
         Action::Operation(_) => "operation",
@@ -328,7 +328,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
 }
 
 fn property(inspection: &Inspection) -> PropertyOutcome {
-    let (violations, seen) = match &inspection.finding {
+    let (violations, detail) = match &inspection.finding {
         Finding::Held => (Some(0), None),
         Finding::Violated { violations, example } => (Some(*violations), Some(example.as_str())),
         Finding::NotJudged(because) => (None, Some(*because)),
@@ -337,6 +337,6 @@ fn property(inspection: &Inspection) -> PropertyOutcome {
         name: inspection.property.name().into(),
         asserted: inspection.not_asserted.is_none(),
         violations,
-        because: inspection.not_asserted.or(seen).map(String::from),
+        because: inspection.not_asserted.or(detail).map(String::from),
     }
 }

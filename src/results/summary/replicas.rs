@@ -13,9 +13,9 @@ record! {
     #[non_exhaustive]
     pub struct ReplicaStatus {
         pub(crate) state: SyncState,
-        /// The longest time from the end of a fault until the owners had caught up, or else until the end of the run.
+        /// The longest time from the end of a fault until the owners caught up, or else until the end of the run.
         pub(crate) elapsed_ms: f64,
-        /// `sync.keys_behind`.
+        /// The value of `sync.keys_behind`.
         pub(crate) keys_behind: u64,
     }
 }

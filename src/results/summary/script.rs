@@ -1,4 +1,4 @@
-//! The transcript of a short script: each step with its result.
+//! Builds the transcript of a short script, which lists each step with its result.
 
 use super::with_six_decimals;
 use crate::campaign::Campaign;
@@ -15,7 +15,7 @@ use crate::scenario::text::escape_control_chars;
 use dynamo_sim_data::narration::formatting::format_outcome;
 use dynamo_sim_data::narration::names::{TraceFormatter, quote_if_needed};
 
-/// A sweep stores its scripts if it has at most this many settings, each with one run of at most `EVENTS_MAX` events.
+/// A sweep stores its scripts if it has at most this many settings, each with one run of at most `MAX_EVENTS` events.
 const SETTINGS_MAX: usize = 4;
 const EVENTS_MAX: f64 = 100_000.0;
 
@@ -26,11 +26,11 @@ record! {
     pub struct ScriptLine {
         pub step: String,
         pub at_ms: f64,
-        /// What it did, in words.
+        /// A description of the action.
         pub action: String,
-        /// What it returned or found.
+        /// The value that the step returned or found.
         pub result: String [Sparse],
-        /// Whether its own expectations passed.
+        /// Whether the step's own expectations passed.
         pub held: Option<bool> [Sparse],
     }
 }
@@ -40,33 +40,33 @@ pub(super) fn of_run(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
 }
 
 fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> ScriptLine {
-    let TranscriptEntry { step, started_at: at, observed: seen, .. } = entry;
+    let TranscriptEntry { step, started_at, observed, .. } = entry;
     let names = TraceFormatter { config };
     let step_result = end.steps.iter().find(|result| result.step == *step);
-    let found = if seen.is_empty() { "no copy".into() } else { seen.clone() };
+    let inspection = if observed.is_empty() { "no copy".into() } else { observed.clone() };
     let (action, result) = match &config.steps[*step as usize].action {
         Action::Operation(operation) => {
-            (request(names, operation, step_result), response(operation, step_result, seen))
+            (request(names, operation, step_result), response(operation, step_result, observed))
         }
-        Action::Inspect(Inspect::Key(key)) => (format!("inspect {}", names.key(*key)), found),
-        Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), found),
+        Action::Inspect(Inspect::Key(key)) => (format!("inspect {}", names.key(*key)), inspection),
+        Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), inspection),
         other => {
             let to = end.faults.iter().find(|fault| fault.step == *step).and_then(|fault| fault.to);
-            let until = to.filter(|to| to > at).map(|to| format!(", until {}", timestamp(to)));
+            let until = to.filter(|to| to > started_at).map(|to| format!(", until {}", timestamp(to)));
             (names.action(other) + &until.unwrap_or_default(), String::new())
         }
     };
     ScriptLine {
         step: names.step(*step),
-        at_ms: with_six_decimals(at.as_ms()),
+        at_ms: with_six_decimals(started_at.as_ms()),
         action,
         result: escape_control_chars(&result).into(),
         held: step_result.and_then(|result| result.broken.as_ref()).map(Vec::is_empty),
     }
 }
 
-/// The transcript of a setting's script. Journals do not store it, since it would be most of a small run's line, so the
-/// run is repeated. Empty if the repeated run has another digest, as with another build.
+/// Returns the transcript of a setting's script. It would dominate a small run's journal line, so it is not stored and
+/// the run is repeated. Empty if the repeated run has a different digest, as with another build.
 pub(in crate::results) fn of_setting(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Vec<ScriptLine> {
     let settings = &campaign.loaded.settings;
     let is_small = settings.len() <= SETTINGS_MAX && aggregate.count() == settings.len();
@@ -76,7 +76,7 @@ pub(in crate::results) fn of_setting(campaign: &Campaign, aggregate: &Aggregate,
     repeated_lines(campaign, aggregate, setting).unwrap_or_default()
 }
 
-/// Repeats the only run of a setting for its transcript, if that is cheap and gives the same run.
+/// Repeats a setting's only run to get its transcript, if that is cheap and reproduces the run.
 fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Option<Vec<ScriptLine>> {
     let run = aggregate.runs_of(setting as u32).next()?;
     let events = aggregate.whole_row(run).ok()?.number(&Metric::RunEvents)?;
@@ -91,9 +91,9 @@ fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) ->
     (end.digest == run.digest).then(|| of_run(&config, &end))
 }
 
-/// `ann: put K = v1 via A`
+/// Formats a request, such as `ann: put K = v1 via A`.
 fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&StepResult>) -> String {
-    let text = |number: &u32| quote_if_needed(&names.config.texts[*number as usize]);
+    let text = |index: &u32| quote_if_needed(&names.config.texts[*index as usize]);
     let signed =
         |sign: char, items: &[u32]| String::from_iter(items.iter().map(|item| format!(" {sign}{}", text(item))));
     let (verb, rest) = match &operation.kind {
@@ -110,14 +110,14 @@ fn request(names: TraceFormatter<'_>, operation: &ScriptedOp, result: Option<&St
     format!("{}: {verb} {}{rest}{via}", names.session(operation.session), names.key(operation.key))
 }
 
-/// `v0 {A: 1} in 2 ms, stale`
-fn response(operation: &ScriptedOp, result: Option<&StepResult>, seen: &str) -> String {
-    let Some(StepResult { outcome: Some(ended), latency, stale, .. }) = result else { return "no response".into() };
-    let what = match (ended, &operation.kind) {
-        (Outcome::Ok, ScriptedKind::Get) if seen.is_empty() => "not found".into(),
-        (Outcome::Ok, ScriptedKind::Get) => seen.into(),
-        _ => format!("{} {seen}", format_outcome(*ended)),
+/// Formats a response, such as `v0 {A: 1} in 2 ms, stale`.
+fn response(operation: &ScriptedOp, result: Option<&StepResult>, observed: &str) -> String {
+    let Some(StepResult { outcome: Some(outcome), latency, stale, .. }) = result else { return "no response".into() };
+    let description = match (outcome, &operation.kind) {
+        (Outcome::Ok, ScriptedKind::Get) if observed.is_empty() => "not found".into(),
+        (Outcome::Ok, ScriptedKind::Get) => observed.into(),
+        _ => format!("{} {observed}", format_outcome(*outcome)),
     };
-    let took = latency.map_or(String::new(), |latency| format!(" in {}", span(latency)));
-    format!("{}{took}{}", what.trim_end(), if *stale == Some(true) { ", stale" } else { "" })
+    let latency_text = latency.map_or(String::new(), |latency| format!(" in {}", span(latency)));
+    format!("{}{latency_text}{}", description.trim_end(), if *stale == Some(true) { ", stale" } else { "" })
 }

@@ -1,4 +1,4 @@
-//! The latency breakdown as `summary.json` stores it.
+//! The latency breakdown types stored in `summary.json`.
 
 pub use crate::cluster::critical_path::Component as LatencyComponent;
 use crate::encoding::{keyed, record};
@@ -9,9 +9,9 @@ record! {
     /// The latency breakdowns of a run or a sweep.
     #[derive(Clone, PartialEq, Debug, Default)]
     pub(crate) struct TailSummary {
-        /// The windows that were asked for.
+        /// The requested windows.
         pub shown_windows: Vec<String>,
-        /// By setting, window and type of operation.
+        /// One entry per setting, window and operation type.
         pub breakdowns: Vec<LatencyBreakdown>,
         /// The settings that have no breakdown because they are sampled.
         pub sampled_settings: Vec<usize> [Sparse],
@@ -35,23 +35,23 @@ record! {
         pub succeeded: u64,
         /// The number of operations that failed or never ended. No band includes them.
         pub failed: u64,
-        /// All successful operations, then their slowest 10 %, 1 % and 0.1 %, as far as each has ten.
+        /// All successful operations, then the slowest 10 %, 1 % and 0.1 %, as long as a band has ten operations.
         pub bands: Vec<LatencyBand>,
     }
 }
 
 record! {
-    /// The slowest of the successful operations.
+    /// The slowest fraction of the successful operations.
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct LatencyBand {
         /// The nominal fraction of the operations: 1, 0.1, 0.01 or 0.001.
         pub slowest: f64,
-        /// The actual count. A band has whole latency buckets, so it may differ from the nominal one.
+        /// The actual count. A band consists of whole latency buckets, so this may differ from the nominal count.
         pub operations: u64,
         /// The mean latency, which is the sum of the components' means.
         pub mean_ms: f64,
-        /// The components that took any time, the largest first.
+        /// The components that took any time, largest first.
         pub components: Vec<ComponentTime>,
     }
 }
@@ -69,20 +69,20 @@ record! {
         pub largest_in: u64,
         /// The node that accounts for the largest part of the time.
         pub node: Option<String> [Sparse],
-        /// That part, from 0 to 1.
+        /// That node's fraction of the time, from 0 to 1.
         pub node_fraction: Option<f64> [Sparse],
     }
 }
 
 impl LatencyBreakdown {
-    /// The fraction of the operations that failed or never ended.
+    /// Returns the fraction of operations that failed or never ended.
     pub fn failure_rate(&self) -> f64 {
         self.failed as f64 / (self.failed as f64 + self.succeeded as f64).max(1.0)
     }
 }
 
 impl LatencyBand {
-    /// The mean time in a component, which is 0 if no operation waited there.
+    /// Returns the mean time spent in a component, or 0 if no operation waited there.
     pub fn component_ms(&self, component: LatencyComponent) -> f64 {
         self.components.iter().find(|time| time.component == component).map_or(0.0, |time| time.mean_ms)
     }

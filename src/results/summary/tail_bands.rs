@@ -1,4 +1,4 @@
-//! Turns the sums of critical paths into the breakdowns of `summary.json`.
+//! Converts critical-path totals into the latency breakdowns of `summary.json`.
 
 use std::collections::BTreeSet;
 
@@ -12,17 +12,17 @@ use crate::measure::tail::{OperationSums, TailSums};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::{Loaded, Setting};
 
-/// Each band has the slowest one in so many operations.
+/// Each band covers the slowest 1 in N operations.
 const BANDS: [u64; 4] = [1, 10, 100, 1_000];
 
-/// Returns `None` unless the breakdown was asked for.
+/// Returns `None` unless the breakdown was requested.
 pub(in crate::results) fn summarize_run(loaded: &Loaded, run: &RunResult) -> Option<TailSummary> {
     let mut summary = empty_summary(loaded)?;
     add_setting(&mut summary, &loaded.settings[run.setting as usize], &run.tail, 1);
     Some(summary)
 }
 
-/// Returns `None` unless the breakdown was asked for.
+/// Returns `None` unless the breakdown was requested.
 pub(in crate::results) fn summarize_sweep(loaded: &Loaded, aggregate: &Aggregate) -> Option<TailSummary> {
     let mut summary = empty_summary(loaded)?;
     for setting in &loaded.settings {

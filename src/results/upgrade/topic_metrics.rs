@@ -1,4 +1,4 @@
-//! Derives the metrics of topics for a run of a format before 15, from the windows and counters that it stored.
+//! Derives topic metrics for runs stored before format 15, from their windows and counters.
 
 use crate::measure::Metric;
 use crate::measure::metrics::{HintCount, HintTotal, Topic};

@@ -1,7 +1,6 @@
-//! Parses, checks and exports histories of operations, in this program's format and those of Jepsen and Porcupine.
-//! Nothing here opens a file.
+//! Parses, checks and exports operation histories in the native, Jepsen and Porcupine formats. Performs no file I/O.
 //!
-//! `docs/reference/histories.md` describes the formats and what each says of operations that failed.
+//! See `docs/reference/histories.md` for the formats and how each represents failed operations.
 
 pub mod log;
 pub(crate) mod with_faults;

@@ -1,8 +1,8 @@
-//! An observer that records the clients' requests and their results, as `docs/reference/histories.md` describes: the
-//! history of a run, to be judged later or by others.
+//! An observer that records client requests and their results, so that a run can be checked later or by other tools.
+//! See `docs/reference/histories.md` for the format.
 //!
-//! Versions and operations get numbers in the order in which they first appear, so that a file is easy to read by eye
-//! and equal for equal runs. Memory grows with the run, because the number of every version is kept.
+//! Versions and operations are numbered in order of first appearance, so that files are readable and identical for
+//! identical runs. Memory grows with the run, because every version's number is kept.
 
 use std::io::{self, Write};
 
@@ -35,7 +35,7 @@ pub struct HistoryLog<'a, W> {
 }
 
 impl<'a, W: Write> HistoryLog<'a, W> {
-    /// Begins the history of a run of this configuration.
+    /// Creates a log for a run of `config`, and writes its header to `out`.
     pub fn new(config: &'a RunConfig, out: W) -> HistoryLog<'a, W> {
         let object = match config.node.versioning.scheme {
             Scheme::LastWriteWins => Object::Register,
@@ -49,7 +49,7 @@ impl<'a, W: Write> HistoryLog<'a, W> {
     /// Flushes the history at the end of the run, and returns the writer.
     ///
     /// # Errors
-    /// The first I/O error that occurred while the history was written.
+    /// Returns the first I/O error that occurred while writing the history.
     pub fn finish(mut self) -> io::Result<W> {
         match self.failed {
             Some(error) => Err(error),
@@ -132,9 +132,9 @@ impl<W: Write> Observer for HistoryLog<'_, W> {
             Observation::Node { note: NodeEvent::Coordinated { op, version, context, .. }, .. } => {
                 let op = self.operation(*op);
                 let context = self.versions(context);
-                let known = self.versions.len();
+                let known_versions = self.versions.len();
                 let write = self.version(version);
-                if self.versions.len() == known {
+                if self.versions.len() == known_versions {
                     // Two versions that the store cannot distinguish count as one write.
                     return;
                 }

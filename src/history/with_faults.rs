@@ -1,4 +1,4 @@
-//! The history of a run as Jepsen's tools read it, with its faults.
+//! Exports a run's history and faults in Jepsen's EDN format.
 
 use std::collections::BTreeSet;
 
@@ -12,12 +12,12 @@ use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Recording, SpanKind};
 use dynamo_sim_data::narration::names::TraceFormatter;
 
-/// Exports the whole history of every key that the `chosen` operations touch, since part of a key's history could not
-/// be checked.
+/// Exports the full history of every key that the `selected` operations touch, because a partial history cannot be
+/// checked.
 ///
 /// # Errors
-/// The run's own history cannot be parsed.
-pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Result<String, InputError> {
+/// Fails if the recorded history cannot be parsed.
+pub(crate) fn edn(recording: &Recording, config: &RunConfig, selected: &BTreeSet<u32>) -> Result<String, InputError> {
     let names = TraceFormatter { config };
     let mut log = HistoryLog::new(config, Vec::new());
     {
@@ -29,17 +29,17 @@ pub(crate) fn edn(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u
     let mut history =
         parse(&text, Some(Format::Jsonl)).map_err(|problems| InputError::new(problems.text("history")))?;
     let keys: BTreeSet<String> =
-        chosen.iter().map(|index| names.raw_key(recording.operations[*index as usize].key)).collect();
-    history.operations.retain(|recorded| keys.contains(&recorded.key));
-    history.void.retain(|recorded| keys.contains(&recorded.key));
+        selected.iter().map(|index| names.raw_key(recording.operations[*index as usize].key)).collect();
+    history.operations.retain(|operation| keys.contains(&operation.key));
+    history.void.retain(|operation| keys.contains(&operation.key));
     let faults = recording.spans.iter().filter_map(|span| match span.what {
         SpanKind::Fault(step) => Some((span, names.action(&config.steps[step as usize].action))),
         _ => None,
     });
     let mut faults: Vec<Nemesis> = faults
-        .flat_map(|(span, what)| {
-            let stop = span.has_ended.then(|| Nemesis { at_ns: span.to.0, begins: false, what: what.clone() });
-            std::iter::once(Nemesis { at_ns: span.from.0, begins: true, what }).chain(stop)
+        .flat_map(|(span, description)| {
+            let stop = span.has_ended.then(|| Nemesis { at_ns: span.to.0, begins: false, what: description.clone() });
+            std::iter::once(Nemesis { at_ns: span.from.0, begins: true, what: description }).chain(stop)
         })
         .collect();
     sort::by_key(&mut faults, |fault| fault.at_ns);

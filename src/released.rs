@@ -1,6 +1,6 @@
-//! The paths and names that released versions had. New code uses the items that these point to.
+//! Aliases that preserve the paths and names of released versions. New code should use their targets.
 //!
-//! Each module here but the adapter and its shapes is named after the module that re-exports its contents.
+//! Except for `adapter` and `shapes`, each module is named after the module that re-exports its contents.
 
 #![allow(deprecated, reason = "these are the released entry points")]
 
@@ -95,7 +95,7 @@ pub mod view {
     pub use crate::view::check_wording as seeds;
 }
 
-/// A method cannot have an alias, so each old name forwards to the new one.
+/// Methods cannot be aliased, so each old name forwards to the new one.
 mod methods {
     use crate::check::Property;
     use crate::check::assumptions::Guarantee;

@@ -1,6 +1,8 @@
-//! The released shapes that today's types must hold: `Campaign::wanted` is a public field, and `runs` lends out references.
+//! Released types that current types must still store, because `Campaign::wanted` is a public field and `runs` returns
+//! references.
 //!
-//! They are plain data and import nothing above the core, so their holders do not depend on the adapter, which has their methods.
+//! They are plain data and import nothing above the core, so the types that hold them do not depend on the adapter,
+//! which implements their methods.
 
 #![allow(missing_docs, reason = "today's types have the documentation")]
 
@@ -11,7 +13,7 @@ use crate::check::expectation::Query;
 use crate::check::{Finding, Property};
 use crate::measure::MetricValue;
 
-/// `Checks`, with the facts among the queries.
+/// The released form of `Checks`, with facts encoded as queries.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Wanted {
     pub queries: BTreeSet<Query>,
@@ -19,7 +21,7 @@ pub struct Wanted {
     pub marks: bool,
 }
 
-/// `RunSummary`, with answers and findings in the order of a [`Wanted`].
+/// The released form of `RunSummary`, with answers and findings in the order of a [`Wanted`].
 #[derive(Clone, PartialEq, Debug)]
 pub struct Kept {
     pub setting: u32,
@@ -31,6 +33,6 @@ pub struct Kept {
     pub failed: Option<String>,
 }
 
-/// Where a collection of runs keeps their released shape, once a released method has lent it out.
+/// Caches the released form of a collection of runs, so that released methods can return references to it.
 #[expect(clippy::disallowed_types, reason = "a cache of one value, and no global state")]
 pub(crate) type KeptCache = std::sync::OnceLock<Vec<Arc<Kept>>>;

@@ -1,4 +1,4 @@
-//! The released methods of a campaign and of its results.
+//! The released methods of `Campaign` and its result types.
 
 use std::borrow::Cow;
 use std::io;
@@ -30,7 +30,7 @@ impl Campaign {
         campaign
     }
 
-    /// The campaign with the changes that the caller has made to `wanted`.
+    /// Returns the campaign with the caller's changes to `wanted` applied.
     pub(super) fn as_wanted(&self) -> Cow<'_, Campaign> {
         if self.wanted.today() == self.checks {
             Cow::Borrowed(self)
@@ -71,8 +71,8 @@ impl Aggregate {
         self.insert(record.unasked())
     }
 
-    pub fn add_stored(&mut self, record: KeptRecord, rows: Arc<dyn Rows>, at: u64) -> bool {
-        self.insert_stored(record.unasked(), rows, at)
+    pub fn add_stored(&mut self, record: KeptRecord, rows: Arc<dyn Rows>, position: u64) -> bool {
+        self.insert_stored(record.unasked(), rows, position)
     }
 
     pub fn runs(&self) -> impl Iterator<Item = &Kept> {
@@ -87,7 +87,7 @@ impl Aggregate {
         self.clone().asked(wanted).for_verdicts(&wanted.today())
     }
 
-    /// Tells the runs what they were asked, which `add` does not learn.
+    /// Attaches the requested checks to each run, since `add` does not receive them.
     fn asked(mut self, wanted: &Wanted) -> Aggregate {
         let checks = wanted.today();
         self.revise(&|run| Kept::from_today(run).today(wanted, &checks));
@@ -106,8 +106,8 @@ impl RunSummaries {
     }
 
     pub fn of(&self, setting: u32) -> &[Arc<Kept>] {
-        let from = self.all().partition_point(|run| run.setting < setting);
-        &self.runs()[from..][..self.of_setting(setting).len()]
+        let start = self.all().partition_point(|run| run.setting < setting);
+        &self.runs()[start..][..self.of_setting(setting).len()]
     }
 
     pub fn failed(&self) -> impl Iterator<Item = &Kept> {
@@ -119,12 +119,12 @@ impl RunSummaries {
     }
 }
 
-/// Simulates all settings of a scenario, changed by `overrides` (paths and values, as `--set` takes them). `seeds`
-/// gives the first and the last seed; `None` uses the scenario's own. `progress` receives each run as it ends. Once
-/// `stop` is set, no further run begins and the finished runs are judged.
+/// Simulates all settings of a scenario, with `overrides` applied (paths and values, as for `--set`). `seeds` gives the
+/// first and last seed, and `None` uses the scenario's own. `progress` receives each run as it ends. Once `stop` is
+/// set, no new run starts and the finished runs are evaluated.
 ///
 /// # Errors
-/// All problems of the scenario, each with its location, path and reason.
+/// Returns all errors in the scenario, each with its location, path and reason.
 pub fn run(
     source: &dyn Source,
     overrides: &[(String, String)],

@@ -1,5 +1,5 @@
-//! The released shapes have room for metrics only, so there a fact is the answer to a query about a step that no
-//! scenario can have. Journals up to format 13 store these queries and numbers, so they never change.
+//! Encodes facts as metric queries, because the released types can hold only metrics. Each such query names a step that
+//! no scenario can have. Journals up to format 13 store these queries and values, so they must never change.
 
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::{Fact, FactValue};
@@ -9,12 +9,12 @@ use crate::check::opportunities::Opportunities;
 use crate::measure::metrics::MetricOp;
 use crate::measure::{Metric, MetricValue};
 
-/// Names have no colon, so these clash with no real step or node.
+/// Real names contain no colon, so these cannot clash with a step or node.
 const STEP: &str = "for:bound";
 const ROUGH_NODE: &str = "is:rough";
 const READS_NODE: &str = "its:reads";
 
-/// The facts about a whole run, each with the metric that carries it.
+/// The whole-run facts, each with the metric that encodes it.
 const CARRIERS: [(Fact, Metric); 3] = [
     (Fact::Opportunities, Metric::SiblingsFalse),
     (Fact::LateWrite, Metric::PhantomWrites),
@@ -23,14 +23,14 @@ const CARRIERS: [(Fact, Metric); 3] = [
 
 const LATE_WRITES: [LateWrite; 3] = [LateWrite::None, LateWrite::Some, LateWrite::WithVectorClocks];
 
-/// The query that stands for a fact. The step and the nodes of the fact's own query follow the made-up ones.
+/// Returns the query that encodes a fact. The step and nodes of the fact's own query follow the synthetic ones.
 pub(super) fn carrier(fact: &Fact) -> Query {
     let (mut query, node) = match fact {
         Fact::ForBound(query) => (query.clone(), None),
         Fact::IsRough(query) => (query.clone(), Some(ROUGH_NODE)),
         Fact::Reads(query) => (query.clone(), Some(READS_NODE)),
         Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
-            let (_, metric) = CARRIERS.into_iter().find(|(known, _)| known == fact).expect("it has a carrier");
+            let (_, metric) = CARRIERS.into_iter().find(|(candidate, _)| candidate == fact).expect("it has a carrier");
             (Query { metric, narrow: Narrow::default() }, None)
         }
     };
@@ -41,7 +41,7 @@ pub(super) fn carrier(fact: &Fact) -> Query {
     query
 }
 
-/// The carrier as journals up to format 13 have it: without the fact's own step and nodes.
+/// Returns the query as stored in journals up to format 13, without the fact's own step and nodes.
 pub(crate) fn stored_carrier(fact: &Fact) -> Query {
     let mut query = carrier(fact);
     query.narrow.step = Some(STEP.into());
@@ -51,15 +51,15 @@ pub(crate) fn stored_carrier(fact: &Fact) -> Query {
     query
 }
 
-/// The fact that a query stands for; `None` if it asks for a metric.
+/// Returns the fact that a query encodes, or `None` for an ordinary metric query.
 pub(crate) fn carried_by(query: &Query) -> Option<Fact> {
     let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
     let with_nodes =
         |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
-    let rest = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
+    let non_empty = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
     Some(match query.narrow.nodes.as_deref() {
-        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(with_nodes(rest(nodes))),
-        Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(with_nodes(rest(nodes))),
+        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(with_nodes(non_empty(nodes))),
+        Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(with_nodes(non_empty(nodes))),
         _ => match CARRIERS.into_iter().find(|(_, metric)| *metric == query.metric) {
             Some((fact, _)) => fact,
             None => Fact::ForBound(with_nodes(query.narrow.nodes.clone())),
@@ -69,9 +69,9 @@ pub(crate) fn carried_by(query: &Query) -> Option<Fact> {
 
 pub(super) fn to_answer(value: FactValue) -> MetricValue {
     match value {
-        FactValue::Opportunities(had) => MetricValue::Number(had.to_bits().into()),
+        FactValue::Opportunities(opportunities) => MetricValue::Number(opportunities.to_bits().into()),
         FactValue::LateWrite(late) => {
-            MetricValue::Number(LATE_WRITES.iter().take_while(|known| **known != late).count() as f64)
+            MetricValue::Number(LATE_WRITES.iter().take_while(|candidate| **candidate != late).count() as f64)
         }
         FactValue::Backlog(Backlog::Grew(requests)) => MetricValue::Number(requests),
         FactValue::Backlog(Backlog::ClosedClients) | FactValue::Absent => MetricValue::NothingToMeasure,

@@ -16,7 +16,7 @@ use crate::results::run_dir::OverwritePolicy;
 use crate::results::single_run::SingleRun;
 use crate::results::summary::of_run::{RunDescription, of_run};
 
-/// `SingleRun`, with a [`Played`].
+/// The released form of `SingleRun`, which holds a [`Played`].
 #[derive(Debug)]
 pub struct Single<'a> {
     pub campaign: &'a Campaign,
@@ -33,11 +33,11 @@ impl<'a> Single<'a> {
         Single { campaign, notices, config, run, judgements: campaign.evaluate(&kept), kept }
     }
 
-    fn with_today<T>(&self, then: impl FnOnce(SingleRun<'_>) -> T) -> T {
+    fn with_today<T>(&self, f: impl FnOnce(SingleRun<'_>) -> T) -> T {
         let Single { campaign, notices, config, .. } = *self;
         let run = &self.run.today();
         let judgements = self.judgements.clone();
-        then(SingleRun { campaign, notices, config, run, kept: self.kept.clone(), judgements })
+        f(SingleRun { campaign, notices, config, run, kept: self.kept.clone(), judgements })
     }
 
     pub fn exit_status(&self) -> u8 {
@@ -57,14 +57,14 @@ impl<'a> Single<'a> {
     }
 }
 
-pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
-    let mut summary = of_run(about, config, &run.today());
-    // Without the expectations, only its reason tells that a property was not tested.
+pub fn summary(description: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
+    let mut summary = of_run(description, config, &run.today());
+    // Without the expectations, only the reason text shows that a property was not tested.
     for expectation in &mut summary.expect {
         expectation.decision = Some(decision_from_legacy_text(expectation.held, &expectation.because));
     }
     let mut json = summary.encode();
-    json["status"] = about.status.into();
+    json["status"] = description.status.into();
     json
 }
 
@@ -92,10 +92,10 @@ pub fn read(
     path: &Path,
     check: impl FnOnce(&Header) -> Result<(), String>,
     codec: &mut Codec,
-    mut each: impl FnMut(KeptRecord, u64) -> bool,
+    mut on_record: impl FnMut(KeptRecord, u64) -> bool,
 ) -> Result<Option<Lines>, String> {
-    let each = |record, at| each(KeptRecord::from_today(record), at);
-    Ok(journal::read_with(path, |found| check(&found.header).err(), Damage::Refuse, codec, each)?)
+    let on_record = |record, offset| on_record(KeptRecord::from_today(record), offset);
+    Ok(journal::read_with(path, |provenance| check(&provenance.header).err(), Damage::Refuse, codec, on_record)?)
 }
 
 impl OpenSweep {
@@ -103,15 +103,15 @@ impl OpenSweep {
         path: &Path,
         campaign: &Campaign,
         header: &Header,
-        may: OverwritePolicy,
+        policy: OverwritePolicy,
     ) -> Result<OpenSweep, OutputError> {
-        OpenSweep::create(path, &campaign.as_wanted(), header, may.permission())
+        OpenSweep::create(path, &campaign.as_wanted(), header, policy.permission())
     }
 
     pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
         let permission = OverwritePolicy::Begin.permission();
-        let how = Resumption { damage: Damage::Refuse, permission, file: "SCENARIO", set: &[] };
-        OpenSweep::resume_with(path, &campaign.as_wanted(), header, &how)
+        let options = Resumption { damage: Damage::Refuse, permission, file: "SCENARIO", set: &[] };
+        OpenSweep::resume_with(path, &campaign.as_wanted(), header, &options)
     }
 
     pub fn add(&mut self, record: KeptRecord) -> Result<(), OutputError> {

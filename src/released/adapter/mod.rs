@@ -1,7 +1,7 @@
-//! The shapes in which released versions asked for runs and returned them, and the functions that have these shapes.
+//! The types that released versions used to request and return runs, and the functions whose signatures use them.
 //!
-//! Each converts its arguments, calls today's code and converts the result. Nothing else may use them: the crate's own
-//! test build marks this module as deprecated, and refuses such a use.
+//! Each function converts its arguments, calls the current code and converts the result. Other code must not use them:
+//! the crate's test build marks this module as deprecated and rejects any such use.
 
 #![allow(missing_docs, reason = "the functions that they call have the documentation")]
 

@@ -1,4 +1,4 @@
-//! One run in its released shapes.
+//! The released types for a single run, and their conversions to and from the current types.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,11 +56,11 @@ fn joined<'a>(
 }
 
 fn separated<'a>(
-    all: impl Iterator<Item = (&'a Query, &'a MetricValue)>,
+    entries: impl Iterator<Item = (&'a Query, &'a MetricValue)>,
 ) -> (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>) {
     let mut answers = BTreeMap::new();
     let mut facts = BTreeMap::new();
-    for (query, value) in all {
+    for (query, value) in entries {
         match carried_by(query) {
             Some(fact) => _ = facts.insert(fact.clone(), from_answer(&fact, *value)),
             None => _ = answers.insert(query.clone(), *value),
@@ -69,7 +69,7 @@ fn separated<'a>(
     (answers, facts)
 }
 
-/// `RunResult`, with the facts among the answers.
+/// The released form of `RunResult`, with facts encoded as answers.
 #[derive(Clone, Debug)]
 pub struct Played {
     pub setting: u32,
@@ -133,8 +133,8 @@ impl Played {
 }
 
 impl Kept {
-    pub fn failed(setting: u32, seed: u64, wanted: &Wanted, why: String) -> Kept {
-        Kept::from_today(&RunSummary::failed(setting, seed, &wanted.today(), why))
+    pub fn failed(setting: u32, seed: u64, wanted: &Wanted, reason: String) -> Kept {
+        Kept::from_today(&RunSummary::failed(setting, seed, &wanted.today(), reason))
     }
 
     pub(super) fn from_today(run: &RunSummary) -> Kept {
@@ -147,7 +147,7 @@ impl Kept {
         Kept { setting, seed, digest, broken_step, answers, findings, failed }
     }
 
-    /// A summary that does not know yet what it was asked. `from_today` gives this one back.
+    /// Converts to a summary with no checks attached yet. `from_today` reverses this conversion.
     pub(super) fn unasked(self) -> RunSummary {
         let Kept { setting, seed, digest, broken_step, answers, findings, failed } = self;
         RunSummary {
@@ -163,7 +163,7 @@ impl Kept {
         }
     }
 
-    /// `checks` is today's form of `wanted`.
+    /// Converts to the current type. `checks` must be the current form of `wanted`.
     pub(super) fn today(&self, wanted: &Wanted, checks: &Arc<Checks>) -> RunSummary {
         let (answers, facts) = separated(wanted.queries.iter().zip(&self.answers));
         let answers = answers.into_values().collect();
@@ -172,7 +172,7 @@ impl Kept {
     }
 }
 
-/// `Record`, with a [`Kept`].
+/// The released form of `Record`, which holds a [`Kept`].
 #[derive(Clone, Debug)]
 pub struct KeptRecord {
     pub kept: Kept,
@@ -211,13 +211,13 @@ pub fn play_watched(
     setting: u32,
     wanted: &Wanted,
     keeps_all: bool,
-    others: Vec<&mut dyn Observer>,
+    observers: Vec<&mut dyn Observer>,
 ) -> Played {
-    Played::from_today(simulate::simulate_observed(config, setting, &wanted.today(), keeps_all, others))
+    Played::from_today(simulate::simulate_observed(config, setting, &wanted.today(), keeps_all, observers))
 }
 
-pub fn rehearse(config: &RunConfig, wanted: &Wanted, enough: impl FnMut(SimTime) -> bool) -> SimTime {
-    simulate::rehearse(config, &wanted.today(), enough)
+pub fn rehearse(config: &RunConfig, wanted: &Wanted, should_stop: impl FnMut(SimTime) -> bool) -> SimTime {
+    simulate::rehearse(config, &wanted.today(), should_stop)
 }
 
 pub fn looked_at(loaded: &Loaded, expectations: &[Expectation], run: &Played) -> Vec<Inspection> {

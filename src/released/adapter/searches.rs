@@ -27,22 +27,22 @@ impl<'a> Check<'a> {
     pub fn simulate(
         &self,
         play: &Play<'_>,
-        together: &Together<'_>,
-        each: &mut dyn FnMut(&Seeds, bool) -> bool,
+        run_parallel: &Together<'_>,
+        on_progress: &mut dyn FnMut(&Seeds, bool) -> bool,
     ) -> Result<Seeds, String> {
         let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
             play(config, setting, &Wanted::from_today(checks)).map(Played::into_today)
         };
-        self.judge_seeds(&simulate, together, each)
+        self.judge_seeds(&simulate, run_parallel, on_progress)
     }
 
     pub fn play(
         &self,
         play: &Play<'_>,
-        together: &Together<'_>,
-        each: &mut dyn FnMut(&Seeds, bool) -> bool,
+        run_parallel: &Together<'_>,
+        on_progress: &mut dyn FnMut(&Seeds, bool) -> bool,
     ) -> Result<Seeds, String> {
-        self.simulate(play, together, each)
+        self.simulate(play, run_parallel, on_progress)
     }
 }
 
@@ -74,7 +74,7 @@ impl Row {
     }
 }
 
-/// `CandidateResult`, with a [`Played`].
+/// The released form of `CandidateResult`, which holds a [`Played`].
 pub struct Ran {
     pub ready: Candidate,
     pub played: Played,

@@ -1,9 +1,10 @@
-//! Typed values as the JSON of result files: one declaration gives a type, its encoding, its decoding and its schema.
+//! JSON encoding for result files. One declaration generates a type, its encoder, its decoder and its schema.
 //!
-//! Scenarios have a reader of their own, since people write them. These files are written by a program, perhaps a later
-//! one, so fields that are unknown are skipped, and the first field that does not fit ends the reading.
+//! Scenarios have a separate reader, because people write them. Result files are written by a program, possibly a later
+//! version, so unknown fields are skipped and decoding stops at the first invalid field.
 //!
-//! Deriving with serde would need a second library for the schema, and their procedural macros would lengthen the first build.
+//! Deriving with serde would need a second library for the schema, and their procedural macros would slow the first
+//! build.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,7 +12,7 @@ use std::fmt;
 pub(crate) use serde_json::Value as Json;
 use serde_json::{Map, Number, json};
 
-/// A value of a result file.
+/// A type that can be stored in a result file.
 pub(crate) trait Encoded: Sized {
     /// Whether `null` encodes a value of this type. If so, an `Option` of the type is `None` only when the field is
     /// missing.
@@ -23,7 +24,7 @@ pub(crate) trait Encoded: Sized {
 
     fn schema() -> Json;
 
-    /// The value to use when the field is missing; `None` if the type has no such value.
+    /// Returns the value to use when the field is missing, if the type has one.
     fn empty() -> Option<Self> {
         None
     }
@@ -36,14 +37,14 @@ pub(crate) trait Encoded: Sized {
 /// A decoding error: a value in a file does not have the expected type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Mismatch {
-    /// The field names and list indices that lead to the value, the innermost first.
+    /// The field names and list indices that lead to the value, innermost first.
     path: Vec<String>,
     wanted: &'static str,
 }
 
 impl Mismatch {
-    pub fn of(wanted: &'static str) -> Mismatch {
-        Mismatch { path: Vec::new(), wanted }
+    pub fn of(expected: &'static str) -> Mismatch {
+        Mismatch { path: Vec::new(), wanted: expected }
     }
 
     fn within(mut self, name: &dyn fmt::Display) -> Mismatch {
@@ -69,13 +70,13 @@ pub(crate) enum Rule {
     Sparse,
     /// Earlier formats lack the field, so it is read as empty when it is missing.
     Later,
-    /// The field is written with six significant digits. Six decimal places would round the share of a rare harm to
+    /// The field is written with six significant digits. Six decimal places would round the rate of a rare harm to
     /// zero.
     Rounded,
 }
 
-/// Declares a struct that result files hold. Fields are written in this order, each by the [`Rule`]s in its brackets.
-/// Those after `and` are written from the methods of their names, and never read.
+/// Declares a struct stored in result files. Fields are written in declaration order, following the [`FieldRule`]s in
+/// their brackets. Fields after `and` are computed by methods of the same name, and are never read.
 macro_rules! record {
     (
         $(#[$meta:meta])*
@@ -125,7 +126,7 @@ macro_rules! record {
 }
 pub(crate) use record;
 
-/// Implements the encoding of an enum-like type as one word per value.
+/// Implements `Encoded` for an enum-like type, with one string per value.
 macro_rules! keyed {
     ($type:ty, $all:expr, $key:expr) => {
         const _: () = {
@@ -219,8 +220,8 @@ pub(crate) fn object_schema(fields: &[FieldSchema]) -> Json {
     json!({ "type": "object", "properties": properties, "required": required })
 }
 
-pub(crate) fn words_schema(words: Vec<Json>) -> Json {
-    json!({ "enum": words })
+pub(crate) fn words_schema(variants: Vec<Json>) -> Json {
+    json!({ "enum": variants })
 }
 
 macro_rules! whole_numbers {
@@ -250,7 +251,7 @@ macro_rules! whole_numbers {
 }
 whole_numbers!(u8, u32, u64, usize);
 
-/// JSON has no infinity, so what is never reached is `null`.
+/// JSON has no infinity, so infinite values are encoded as `null`.
 impl Encoded for f64 {
     fn encode(&self) -> Json {
         Number::from_f64(*self).map_or(Json::Null, Json::Number)
@@ -377,17 +378,17 @@ impl<T: Encoded> Encoded for (T, T) {
     }
 }
 
-/// Values by name, in the order of their file.
+/// An ordered map from names to values, which preserves the order in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Named<T>(pub Vec<(String, T)>);
 
 impl<T> Named<T> {
-    /// The value of a name.
+    /// Returns the value stored under `name`.
     pub fn get(&self, name: &str) -> Option<&T> {
-        self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
+        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value)
     }
 
-    /// All names, in order.
+    /// Returns all names, in order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|(name, _)| name.as_str())
     }
@@ -488,8 +489,9 @@ mod tests {
         let text = r#"{"name":"disk","share":6.66667e-10,"since":null,"data":null,"length":4}"#;
         assert_eq!(part.encode().to_string(), text);
         assert_eq!(Part::decode(&part.encode()), Ok(Part { share: 6.66667e-10, ..part }));
-        let earlier = Part::decode(&json!({ "name": "", "share": null, "unknown": 1 })).expect("it has what it needs");
-        assert_eq!((earlier.share, earlier.since, earlier.data), (f64::INFINITY, None, None));
+        let old_format =
+            Part::decode(&json!({ "name": "", "share": null, "unknown": 1 })).expect("it has what it needs");
+        assert_eq!((old_format.share, old_format.since, old_format.data), (f64::INFINITY, None, None));
         let schema = Part::schema();
         assert_eq!(schema["required"], json!(["name", "share", "length"]));
         assert_eq!(schema["properties"]["name"], json!({ "type": "string", "description": "What it is called." }));
@@ -497,12 +499,12 @@ mod tests {
 
     #[test]
     fn a_value_that_does_not_fit_is_named_by_its_path() {
-        let said = |json: Json| Named::<Vec<Part>>::decode(&json).expect_err("it does not fit").to_string();
-        assert_eq!(said(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be there");
+        let error_message = |json: Json| Named::<Vec<Part>>::decode(&json).expect_err("it does not fit").to_string();
+        assert_eq!(error_message(json!({ "a": [{ "name": "" }] })), "`a.0.share` must be there");
         assert_eq!(
-            said(json!({ "a": [{ "name": "", "share": 1, "notes": ["", 2] }] })),
+            error_message(json!({ "a": [{ "name": "", "share": 1, "notes": ["", 2] }] })),
             "`a.0.notes.1` must be a text"
         );
-        assert_eq!(said(json!([])), "it must be an object");
+        assert_eq!(error_message(json!([])), "it must be an object");
     }
 }

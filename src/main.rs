@@ -1,4 +1,4 @@
-//! The program: arguments in, exit status out. Everything else is in the library.
+//! The `dynamo-sim` executable. All logic is in the library.
 
 use std::process::ExitCode;
 

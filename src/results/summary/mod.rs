@@ -347,8 +347,8 @@ record! {
         pub other_harms: Named<u64> [Sparse],
         /// The number of runs with each of those harms. Since format 14.
         pub(crate) runs_with_other_harms: Named<usize> [Sparse],
-        /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs. Missing
-        /// if the runs had no checker. Since format 15.
+        /// The keys that differed at the end of runs whose repair was still in progress, summed over those runs.
+        /// Missing if the runs had no checker. Since format 15.
         pub(crate) keys_in_repair: Option<u64> [Sparse],
         /// If there are series, the faults that occur at the same time in all runs. Since format 10.
         pub faults: Vec<FaultSpan> [Sparse],

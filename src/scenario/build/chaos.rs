@@ -1,4 +1,4 @@
-//! The section `chaos`: faults drawn from the seed, as steps after those of the script.
+//! Generates random faults from the `chaos` section and the seed. Their steps follow those of the script.
 
 use super::Builder;
 use crate::cluster::chaos::{self as to, Candidates, Occurrence};
@@ -17,7 +17,7 @@ use crate::scenario::spec::{self as from, DistSpec};
 /// The random stream that picks the clients whose clocks are skewed. Fault classes use the streams from 1 upwards.
 const SKEWED_CLIENTS: u64 = 1 << 32;
 
-/// Whether `chaos.down_at_once` suppresses a fault with any of these seeds.
+/// Returns whether `chaos.down_at_once` suppresses a fault for any of `seeds`.
 pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files) -> bool {
     seeds.iter().any(|seed| {
         let mut builder = Builder::new(spec, *seed, files);
@@ -26,12 +26,12 @@ pub(crate) fn suppresses_faults(spec: &from::Spec, seeds: &[u64], files: &Files)
         builder.set_cluster_profile();
         builder.groups();
         let config = spec.chaos.as_ref().and_then(|chaos| builder.chaos_config(chaos));
-        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|drawn| drawn.skipped > 0)
+        config.and_then(|config| builder.draw_faults(&config)).is_some_and(|faults| faults.skipped > 0)
     })
 }
 
 impl Builder<'_> {
-    /// Returns `None` if the run would have too many faults.
+    /// Samples the faults of the run. Returns `None` if there would be too many.
     fn draw_faults(&mut self, config: &to::ChaosConfig) -> Option<to::DrawnFaults> {
         let members = self.members();
         let spares =
@@ -41,55 +41,56 @@ impl Builder<'_> {
         to::draw_with_skip_count(config, self.seed, &nodes)
     }
 
-    /// The faults of this seed.
+    /// Builds the chaos steps for this seed.
     pub(super) fn chaos(&mut self) -> Vec<Step> {
         let Some(chaos) = &self.spec.chaos else { return Vec::new() };
         let Some(config) = self.chaos_config(chaos) else { return Vec::new() };
-        let Some(mut drawn) = self.draw_faults(&config) else {
+        let Some(mut faults) = self.draw_faults(&config) else {
             self.fail("chaos", format!("more than {} faults in this run: make `every` longer", to::DRAWS_MAX));
             return Vec::new();
         };
-        if drawn.skipped > 0 {
+        if faults.skipped > 0 {
             self.notices.push(format!(
                 "chaos.down_at_once: {} of the crashes, pauses and wipes drawn with seed {} overlapped others; \
                  overlapping faults are skipped unless you raise it above {}",
-                drawn.skipped, self.seed, config.down_at_once
+                faults.skipped, self.seed, config.down_at_once
             ));
         }
-        if let (Some(skew), Some(written)) = (&config.skew, chaos.skew.as_on()) {
-            self.skew_clients(&mut drawn.steps, &skew.occurs, written.among.0 == [Select::All]);
+        if let (Some(skew), Some(skew_spec)) = (&config.skew, chaos.skew.as_on()) {
+            self.skew_clients(&mut faults.steps, &skew.occurs, skew_spec.among.0 == [Select::All]);
         }
-        drawn.steps
+        faults.steps
     }
 
-    /// Gives each skew a group of clients: one that `among` names, or by default one that stamps its own writes.
-    fn skew_clients(&self, steps: &mut [Step], occurs: &Occurrence, is_among_all: bool) {
+    /// Adds a client group to each skew step: one listed in `among` or, by default, one that timestamps its own writes.
+    fn skew_clients(&self, steps: &mut [Step], occurrence: &Occurrence, targets_all: bool) {
         let versioning = &self.spec.cluster.versioning;
-        let mut groups = occurs.clients.clone();
-        if is_among_all && matches!(versioning, from::Versioning::LastWriteWins(it) if it.clock == StampClock::Client) {
+        let mut groups = occurrence.clients.clone();
+        if targets_all && matches!(versioning, from::Versioning::LastWriteWins(lww) if lww.clock == StampClock::Client)
+        {
             let writers = self
                 .spec
                 .clients
                 .iter()
                 .map(|group| group.writes() || group.is_trace())
                 .chain(self.name_table.scripted.iter().map(|_| true));
-            groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(at, _)| GroupId(at as u16)));
+            groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(index, _)| GroupId(index as u16)));
         }
         let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS);
         if !groups.is_empty() {
             for step in steps.iter_mut() {
                 let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };
                 clients.push(groups[stream.below(groups.len() as u64) as usize]);
-                if !is_among_all && occurs.among.is_none() {
+                if !targets_all && occurrence.among.is_none() {
                     nodes.clear();
                 }
             }
         }
     }
 
-    /// Builds the chaos configuration; `None` if the section has errors.
+    /// Builds the chaos configuration, or returns `None` if the section has errors.
     fn chaos_config(&mut self, chaos: &from::Chaos) -> Option<to::ChaosConfig> {
-        let wrong = self.wrong.len();
+        let errors_before = self.wrong.len();
         let from = chaos.from.unwrap_or(self.spec.warmup);
         let to = chaos.to.or(self.spec.duration).unwrap_or(from);
         let config = to::ChaosConfig {
@@ -142,14 +143,14 @@ impl Builder<'_> {
             join: chaos.join.as_on().map(|join| self.occurs("join", &join.every, None, &join.among)),
             leave: chaos.leave.as_on().map(|leave| self.occurs("leave", &leave.every, None, &leave.among)),
         };
-        (self.wrong.len() == wrong).then_some(config)
+        (self.wrong.len() == errors_before).then_some(config)
     }
 
     fn occurs(
         &mut self,
         class: &str,
         every: &DistSpec<Span>,
-        lasts: Option<&DistSpec<Span>>,
+        duration: Option<&DistSpec<Span>>,
         among: &Selector,
     ) -> Occurrence {
         let every = self.dist(&format!("chaos.{class}.every"), every);
@@ -159,8 +160,8 @@ impl Builder<'_> {
         // With "all", each fault class picks its own eligible nodes: a spare, for example, has no data to lose.
         let (among, clients) = match among.0[..] {
             [Select::All] => (None, Vec::new()),
-            // A skew is always drawn for some node, even if it will be applied only to clients.
-            _ if class == "skew" && among.0.iter().all(|part| matches!(part, Select::Client(_) | Select::Clients)) => {
+            // A skew is always sampled for some node, even if it will be applied only to clients.
+            _ if class == "skew" && among.0.iter().all(|term| matches!(term, Select::Client(_) | Select::Clients)) => {
                 (None, self.selected("chaos.skew.among", among).1)
             }
             _ => {
@@ -170,8 +171,10 @@ impl Builder<'_> {
         };
         Occurrence {
             every,
-            lasts: lasts
-                .map_or_else(|| Occurrence::default().lasts, |lasts| self.dist(&format!("chaos.{class}.for"), lasts)),
+            lasts: duration.map_or_else(
+                || Occurrence::default().lasts,
+                |duration| self.dist(&format!("chaos.{class}.for"), duration),
+            ),
             among,
             clients,
         }

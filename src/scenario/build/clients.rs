@@ -1,4 +1,4 @@
-//! Builds the section `clients`: groups of identical sessions.
+//! Builds the client groups from the `clients` section. Each group is a set of identical sessions.
 
 use super::Builder;
 use crate::kernel::ids::KeyId;
@@ -9,13 +9,13 @@ use crate::scenario::spec as from;
 use crate::workload::config as to;
 
 impl Builder<'_> {
-    /// All groups, in the order of the file.
+    /// Builds all client groups, in file order.
     pub(super) fn groups(&mut self) -> Vec<to::GroupConfig> {
         let spec = self.spec;
-        spec.clients.iter().enumerate().map(|(number, group)| self.group(number, group)).collect()
+        spec.clients.iter().enumerate().map(|(index, group)| self.group(index, group)).collect()
     }
 
-    fn group(&mut self, number: usize, group: &from::ClientGroup) -> to::GroupConfig {
+    fn group(&mut self, index: usize, group: &from::ClientGroup) -> to::GroupConfig {
         let path = format!("clients.{}", group.name);
         let stop = group.stop.or(self.spec.duration).map_or(SimTime::MAX, |stop| SimTime(stop.0));
         let arrival = self.arrival(&path, group);
@@ -23,7 +23,7 @@ impl Builder<'_> {
         to::GroupConfig {
             name: group.name.to_string(),
             sessions: group.count,
-            first_session: self.first_sessions[number],
+            first_session: self.first_sessions[index],
             start: SimTime(group.start.0),
             // A group does not outlive the run.
             stop: stop.min(self.spec.duration.map_or(SimTime::MAX, |duration| SimTime(duration.0))),
@@ -50,10 +50,10 @@ impl Builder<'_> {
         }
     }
 
-    /// The R and W of a group that wait for the fewest responses.
+    /// Returns the group's quorum settings whose R and W require the fewest responses.
     fn weakest(&self, group: &from::ClientGroup) -> QuorumOverride {
         let replicas = Replicas::of(self.spec, &self.name_table);
-        let counts = |quorums: &QuorumOverride| replicas.answers(*quorums).map(|answers| answers.count);
+        let counts = |quorums: &QuorumOverride| replicas.answers(*quorums).map(|responses| responses.count);
         QuorumOverride::all_of_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
     }
 
@@ -64,23 +64,23 @@ impl Builder<'_> {
         weakest: QuorumOverride,
     ) -> Option<to::LevelPolicyConfig> {
         let policy = self.plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
-        let listed = QuorumOverride::listed(group);
-        let usual = &self.spec.cluster.replication;
+        let per_level = QuorumOverride::listed(group);
+        let replication = &self.spec.cluster.replication;
         let replicas = Replicas::of(self.spec, &self.name_table);
         let name = |side: usize, quorums: &QuorumOverride| match [quorums.r, quorums.w][side] {
             (None, None) => from::ListedLevel(
                 Some(replicas.answers(*quorums)[side].count),
-                [usual.read_level, usual.write_level][side],
+                [replication.read_level, replication.write_level][side],
             )
             .name(),
             (count, level) => from::ListedLevel(count, level).name(),
         };
-        let among = [0, 1].map(|side| listed[side].iter().map(|quorums| name(side, quorums)).collect());
+        let candidates = [0, 1].map(|side| per_level[side].iter().map(|quorums| name(side, quorums)).collect());
         let reads =
-            listed[0].iter().map(|quorums| self.profile(path, QuorumOverride { r: quorums.r, ..weakest })).collect();
+            per_level[0].iter().map(|quorums| self.profile(path, QuorumOverride { r: quorums.r, ..weakest })).collect();
         let writes =
-            listed[1].iter().map(|quorums| self.profile(path, QuorumOverride { w: quorums.w, ..weakest })).collect();
-        Some(to::LevelPolicyConfig { policy, candidates: among, profiles: [reads, writes] })
+            per_level[1].iter().map(|quorums| self.profile(path, QuorumOverride { w: quorums.w, ..weakest })).collect();
+        Some(to::LevelPolicyConfig { policy, candidates, profiles: [reads, writes] })
     }
 
     fn arrival(&mut self, path: &str, group: &from::ClientGroup) -> to::Arrival {
@@ -178,7 +178,7 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
     }
 }
 
-/// The operation kinds of a mix that have a positive weight.
+/// Returns the operation kinds that have a positive weight, with their weights.
 fn mix(mix: &from::Mix) -> Vec<(to::OperationKind, f64)> {
     let weights = [
         (to::OperationKind::Get, mix.get),

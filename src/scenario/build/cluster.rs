@@ -1,4 +1,4 @@
-//! The section `cluster`: the protocol's switches and the ring.
+//! Builds the protocol and ring configuration from the `cluster` section.
 
 use super::Builder;
 use crate::kernel::time::Span;
@@ -11,12 +11,12 @@ use crate::scenario::spec as from;
 use crate::version::Scheme;
 
 impl Builder<'_> {
-    /// Registers the cluster's own N, R and W as the quorum settings with id 0.
+    /// Registers the cluster-wide N, R and W as the quorum settings with id 0.
     pub(super) fn set_cluster_profile(&mut self) {
         self.profile("cluster.replication", QuorumOverride::default());
     }
 
-    /// The replication factor of each region; empty unless replication is per region.
+    /// Returns the replication factor of each region, or an empty vector unless replication is per region.
     pub(super) fn per_region(&self) -> Vec<u32> {
         Replicas::of(self.spec, &self.name_table).per_region
     }
@@ -35,12 +35,12 @@ impl Builder<'_> {
             read_level: r.level,
             write_level: w.level,
         };
-        let number = self.profiles.iter().position(|known| *known == profile).unwrap_or_else(|| {
+        let index = self.profiles.iter().position(|existing| *existing == profile).unwrap_or_else(|| {
             self.profiles.push(profile);
             self.profiles.len() - 1
         });
-        match u16::try_from(number) {
-            Ok(number) => to::QuorumSettingsId(number),
+        match u16::try_from(index) {
+            Ok(index) => to::QuorumSettingsId(index),
             Err(_) => {
                 self.fail(path, "more than 65 536 different combinations of n, r and w");
                 to::QuorumSettingsId(0)
@@ -48,18 +48,18 @@ impl Builder<'_> {
         }
     }
 
-    /// The configuration that all nodes share. Call it last, because client groups and steps register further quorum
-    /// settings.
+    /// Builds the configuration shared by all nodes. Call this last, because client groups and steps register further
+    /// quorum settings.
     pub(super) fn node(&mut self) -> to::Config {
         let cluster = &self.spec.cluster;
         let replication = &cluster.replication;
         let policies = &self.files.policies;
-        let named = if matches!(cluster.detector, to::Detector::Policy { .. }) {
+        let detector_policy = if matches!(cluster.detector, to::Detector::Policy { .. }) {
             cluster.detector_policy.as_ref()
         } else {
             None
         };
-        let detection = self.plugin(&policies.detectors, named);
+        let detection = self.plugin(&policies.detectors, detector_policy);
         let period =
             detection.as_ref().map(|policy| Span(policy.inspect(|detector| detector.period()).as_nanos() as u64));
         to::Config {
@@ -102,15 +102,15 @@ impl Builder<'_> {
         }
     }
 
-    /// The policy that a field names, if it names one.
+    /// Looks up `policy`, if there is one, in `registry`. Records an error if it is unknown.
     pub(super) fn plugin<T: ?Sized + 'static>(
         &mut self,
         registry: &Registry<T>,
-        named: Option<&from::NamedPolicy>,
+        policy: Option<&from::NamedPolicy>,
     ) -> Option<Plugin<T>> {
-        let plugin = registry.plugin(named?);
+        let plugin = registry.plugin(policy?);
         if plugin.is_none() {
-            self.fail(&named?.form(), "unknown policy");
+            self.fail(&policy?.form(), "unknown policy");
         }
         plugin
     }
@@ -161,7 +161,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The ring's configuration, which must satisfy every precondition of building the ring.
+    /// Builds the ring configuration, which must satisfy all preconditions for constructing a ring.
     pub(super) fn ring(&self) -> ring::Config {
         let cluster = &self.spec.cluster;
         let nodes = self.name_table.nodes.iter().map(|node| ring::NodeSpec {
@@ -201,29 +201,32 @@ impl Builder<'_> {
                 assignment: equal.assignment,
             },
             from::Ring::Tokens(tokens) => {
-                let given = |(name, positions): (&str, &Vec<from::Token>)| {
+                let node_tokens = |(name, positions): (&str, &Vec<from::Token>)| {
                     (self.node_id(name), positions.iter().map(|token| token.0.0).collect())
                 };
-                ring::RingKind::Tokens(tokens.iter().map(given).collect())
+                ring::RingKind::Tokens(tokens.iter().map(node_tokens).collect())
             }
             from::Ring::Owners(owners) => ring::RingKind::Owners(self.node_ids(owners)),
             from::Ring::Modulo => ring::RingKind::Modulo,
         }
     }
 
-    /// The number of a region.
     pub(super) fn region(&self, name: &str) -> Option<u32> {
-        self.name_table.regions.iter().position(|known| known == name).map(|at| at as u32)
+        self.name_table.regions.iter().position(|region| region == name).map(|index| index as u32)
     }
 
-    /// The number of a rack, over all regions.
+    /// Returns the index of a rack among the racks of all regions.
     pub(super) fn rack(&self, region: &str, name: &str) -> Option<u32> {
-        self.name_table.racks.iter().position(|(known, of)| known == name && of == region).map(|at| at as u32)
+        self.name_table
+            .racks
+            .iter()
+            .position(|(rack, rack_region)| rack == name && rack_region == region)
+            .map(|index| index as u32)
     }
 }
 
 fn versioning(versioning: &from::Versioning) -> to::Versioning {
-    let plain = to::Versioning {
+    let base = to::Versioning {
         scheme: Scheme::Dotted,
         new_id_after_wipe: true,
         stamp: to::StampClock::Node,
@@ -234,26 +237,23 @@ fn versioning(versioning: &from::Versioning) -> to::Versioning {
         from::Versioning::VectorClock(clock) => to::Versioning {
             scheme: Scheme::VectorClock { next: clock.next, max_entries: clock.max_entries.0 },
             new_id_after_wipe: clock.new_id_after_wipe,
-            ..plain
+            ..base
         },
-        from::Versioning::Dotted(dotted) => to::Versioning { new_id_after_wipe: dotted.new_id_after_wipe, ..plain },
-        from::Versioning::NewestSibling => to::Versioning {
+        from::Versioning::Dotted(dotted) => to::Versioning { new_id_after_wipe: dotted.new_id_after_wipe, ..base },
+        from::Versioning::NewestSibling => {
+            to::Versioning { scheme: Scheme::LastWriteWins, stamp: to::StampClock::Wall, follows_context: true, ..base }
+        }
+        from::Versioning::LastWriteWins(lww) => to::Versioning {
             scheme: Scheme::LastWriteWins,
-            stamp: to::StampClock::Wall,
-            follows_context: true,
-            ..plain
-        },
-        from::Versioning::LastWriteWins(last) => to::Versioning {
-            scheme: Scheme::LastWriteWins,
-            stamp: last.clock,
-            // A clock without resolution would divide by 0.
-            tick: last.tick.0.max(1),
-            ..plain
+            stamp: lww.clock,
+            // A tick of 0 would cause a division by zero.
+            tick: lww.tick.0.max(1),
+            ..base
         },
     }
 }
 
-/// Bytes per second; `None` if there is no limit.
+/// Returns the limit in bytes per second, or `None` if unlimited.
 pub(super) fn throughput(throughput: &from::OrUnlimited<from::Throughput>) -> Option<f64> {
     throughput.0.map(|throughput| throughput.0 as f64)
 }

@@ -1,5 +1,5 @@
-//! Builds the groups of network cuts and link faults. No endpoint is in two groups, whether it is named or chosen at
-//! random.
+//! Resolves the endpoint groups of network partitions and link faults. No endpoint is in two groups, whether it is
+//! listed or chosen at random.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::scenario::names::Selector;
 use crate::scenario::spec::Location;
 
 impl Builder<'_> {
-    /// The directed links that a cut or a link fault affects.
+    /// Resolves the directed links that a cut or a link fault affects.
     pub(super) fn cut(
         &mut self,
         path: &str,
@@ -32,26 +32,26 @@ impl Builder<'_> {
     /// Resolves selectors into disjoint groups. Random selectors choose among the endpoints that no other group has.
     fn disjoint_groups(&mut self, path: &str, groups: &[Selector]) -> Vec<EndpointSet> {
         let mut taken: BTreeSet<End> = BTreeSet::new();
-        for (number, group) in groups.iter().enumerate() {
-            taken.extend(self.certain(&format!("{path}.between.{number}"), group));
+        for (index, group) in groups.iter().enumerate() {
+            taken.extend(self.certain(&format!("{path}.between.{index}"), group));
         }
         let mut sets: Vec<EndpointSet> = Vec::new();
-        for (number, group) in groups.iter().enumerate() {
-            let here = format!("{path}.between.{number}");
-            let set = self.ends_without(&here, group, &taken);
+        for (index, group) in groups.iter().enumerate() {
+            let group_path = format!("{path}.between.{index}");
+            let set = self.ends_without(&group_path, group, &taken);
             taken.extend(set.nodes.iter().map(|&node| End::Node(node)));
             taken.extend(set.groups.iter().map(|&group| End::Group(group)));
-            if let Some((first, who)) =
+            if let Some((first, name)) =
                 sets.iter().enumerate().find_map(|(first, other)| Some((first, self.shared(&set, other)?)))
             {
-                self.fail(&here, format!("{who} is also in {path}.between.{first}"));
+                self.fail(&group_path, format!("{name} is also in {path}.between.{first}"));
             }
             sets.push(set);
         }
         sets
     }
 
-    /// The name of an endpoint that is in both sets, if there is one.
+    /// Returns the name of an endpoint that is in both sets, if any.
     fn shared(&self, left: &EndpointSet, right: &EndpointSet) -> Option<String> {
         if let Some(node) =
             (0..self.name_table.nodes.len()).find(|&node| self.has_node(left, node) && self.has_node(right, node))
@@ -62,7 +62,7 @@ impl Builder<'_> {
             return Some(self.name_table.regions[*region as usize].clone());
         }
         let groups = self.name_table.groups.iter().chain(&self.name_table.scripted).enumerate();
-        groups.map(|(at, name)| (GroupId(at as u16), name)).find_map(|(group, name)| {
+        groups.map(|(index, name)| (GroupId(index as u16), name)).find_map(|(group, name)| {
             let in_left = left.groups.contains(&group);
             let in_right = right.groups.contains(&group);
             let in_both = match (in_left, in_right) {
@@ -77,19 +77,21 @@ impl Builder<'_> {
 
     fn has_node(&self, set: &EndpointSet, node: usize) -> bool {
         let region = self.region(&self.name_table.nodes[node].region);
-        set.nodes.iter().any(|known| known.index() == node)
+        set.nodes.iter().any(|member| member.index() == node)
             || region.is_some_and(|region| set.regions.contains(&region))
     }
 
-    /// Whether some clients of a group are in the regions of a set.
+    /// Returns whether some clients of `group` are in the regions of `set`.
     fn has_some_of(&self, set: &EndpointSet, group: GroupId) -> bool {
         let Some(spec) = self.spec.clients.get(group.index()) else { return false };
-        let at = |region: &str| self.region(region).is_some_and(|region| set.regions.contains(&region));
+        let has_region = |region: &str| self.region(region).is_some_and(|region| set.regions.contains(&region));
         match &spec.location {
             Location::Spread => !set.regions.is_empty(),
             Location::Nowhere => false,
-            Location::Region(name) => at(name),
-            Location::Rack(name) => self.name_table.racks.iter().any(|(rack, region)| *rack == name.0 && at(region)),
+            Location::Region(name) => has_region(name),
+            Location::Rack(name) => {
+                self.name_table.racks.iter().any(|(rack, region)| *rack == name.0 && has_region(region))
+            }
         }
     }
 }

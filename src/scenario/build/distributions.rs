@@ -1,4 +1,4 @@
-//! Builds and validates the distributions of a run, with those in data files.
+//! Builds and validates the distributions of a run, including those loaded from data files.
 
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
@@ -13,7 +13,7 @@ use super::Builder;
 
 /// A quantity whose distributions can be read from data files.
 pub(super) trait FileQuantity: Quantity {
-    /// The parsed files that hold this kind of quantity.
+    /// Returns the parsed files that hold this kind of quantity.
     fn tables(files: &Files) -> &Tables<Self>;
 }
 
@@ -29,12 +29,12 @@ impl FileQuantity for Size {
     }
 }
 
-/// The distribution of a duration; for a delay with legs, that of a read request.
+/// Builds a representative duration distribution. For a per-leg delay, this is the one for read requests.
 pub(crate) fn typical(spec: &DistSpec<Span>, files: &Files) -> Result<Dist, InputError> {
     dist(spec, Some(Leg::ReadRequest), (&files.durations, &files.durations))
 }
 
-/// Builds and validates a distribution. An error names the field's path before any file.
+/// Builds and validates a distribution. Error messages start with `path`, before any file name.
 pub(super) fn checked<T: FileQuantity>(
     path: &str,
     spec: &DistSpec<T>,

@@ -9,7 +9,7 @@ use crate::protocol::operation::Outcome;
 use crate::scenario::spec as from;
 
 impl Builder<'_> {
-    /// The expectation of a step. An operation with any expectation is by default also expected to be `ok`.
+    /// Builds a step's expectation. For an operation, the expected outcome defaults to `ok`.
     pub(super) fn expectation(&mut self, path: &str, step: &from::Step, expect: &from::StepExpect) -> StepExpect {
         StepExpect {
             outcome: expect.outcome.or(step.action.is_operation().then_some(Outcome::Ok)),

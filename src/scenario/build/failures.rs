@@ -1,4 +1,4 @@
-//! The section `failures`: failures of nodes, drawn from the seed and written as steps of the script.
+//! Expands the `failures` section: samples node failures from the seed and appends them to the script as steps.
 
 use std::collections::BTreeMap;
 
@@ -16,14 +16,14 @@ use crate::scenario::spec::{
     Action, Crash, FailureDomain, FailureEntry, Failures, Name, Replace, Select, Selector, Spec, Step,
 };
 
-/// The year of an annual failure rate, and of nines: 365 days.
+/// The length of a year for annual failure rates and `nines`: 365 days.
 pub const YEAR: Span = Span::from_secs(365 * 86_400);
 
-/// The most failures in one run.
+/// The maximum number of failures in a run.
 const FAILURES_MAX: usize = 1 << 17;
-/// The most replacements in one run. Each is a node of its own from the start.
+/// The maximum number of replacements in a run. Each is a separate node that exists from the start.
 const REPLACEMENTS_MAX: usize = 1 << 10;
-/// The first random stream of node failures, which lies beyond the streams of `chaos`.
+/// The base of the random stream ids for node failures, which lie above those of `chaos`.
 const STREAMS: u64 = 1 << 32;
 
 /// One kind of failure, with its rate and its duration.
@@ -33,60 +33,60 @@ pub struct FailureClass {
     pub name: String,
     pub failure_domain: FailureDomain,
     pub loses_disks: bool,
-    /// Failures of one of its [domains](domains) per nanosecond.
+    /// The failure rate of each [domain](domain_members), per nanosecond.
     pub rate: f64,
-    /// Nanoseconds until the nodes are replaced or back.
+    /// The time until the nodes are replaced or restarted, in nanoseconds.
     pub down_for: Dist,
 }
 
 /// The failure of one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// The time since the run began.
+    /// The time since the start of the run.
     pub at: Span,
     /// The index of an initial member. If it was replaced, its replacement fails.
     pub node: usize,
     pub loses_disk: bool,
-    /// The time until the node is replaced or back.
+    /// The time until the node is replaced or restarted.
     pub down_for: Span,
     /// The name for the failure's script step.
     pub cause: &'static str,
 }
 
 impl Failure {
-    /// A failure of the node's disk only.
+    /// Creates a failure of the node's disk only.
     pub fn of_disk(at: Span, node: usize, down_for: Span) -> Failure {
         Failure { at, node, loses_disk: true, down_for, cause: "disk" }
     }
 
-    /// When the node is replaced or back.
+    /// Returns the time at which the node is replaced or restarted.
     pub fn until(&self) -> Span {
         self.at + self.down_for
     }
 }
 
 impl FailureClass {
-    /// The classes of a scenario, disks first.
+    /// Returns all failure classes of the section, disks first.
     ///
     /// # Errors
-    /// The path of a distribution that is invalid, and the reason.
+    /// Fails with the path and the reason if a distribution is invalid.
     pub fn all(failures: &Failures, files: &Files) -> Result<Vec<FailureClass>, InputError> {
         failures.entries().into_iter().map(|entry| failure_class(files, entry)).collect()
     }
 
-    /// The name for the steps of this class, and the random stream of the domain that begins with `first_node`. Each
-    /// class and domain has its own stream, so that settings with other nodes or rates share their draws.
+    /// Returns the step name for this class, and the random stream of the domain that starts with `first_node`. Each
+    /// class and domain has its own stream, so that settings with other nodes or rates share their random values.
     fn cause_and_stream(&self, first_node: usize) -> (&'static str, u64) {
         let entry_index: u64 =
             self.name.split_once('.').and_then(|(_, entry_index)| entry_index.parse().ok()).unwrap_or(0);
-        let (cause, number) = match self.failure_domain {
+        let (cause, kind_id) = match self.failure_domain {
             FailureDomain::Node if self.loses_disks => ("disk", 1),
             FailureDomain::Node => ("machine", 2),
             FailureDomain::Rack => ("rack", 3),
             FailureDomain::Region => ("region", 4),
             FailureDomain::Burst(_) => ("burst", 5),
         };
-        (cause, (STREAMS * (number + 8 * entry_index)) | first_node as u64)
+        (cause, (STREAMS * (kind_id + 8 * entry_index)) | first_node as u64)
     }
 }
 
@@ -101,7 +101,7 @@ fn failure_class(files: &Files, entry: FailureEntry<'_>) -> Result<FailureClass,
 pub fn domains(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec<usize>> {
     let mut members_by_domain = Vec::<Vec<usize>>::new();
     let mut domain_indices = BTreeMap::new();
-    for (number, node) in name_table.nodes.iter().enumerate().filter(|(_, node)| node.member) {
+    for (node_index, node) in name_table.nodes.iter().enumerate().filter(|(_, node)| node.member) {
         let key = match failure_domain {
             FailureDomain::Node => (&*node.name, ""),
             FailureDomain::Rack => (&*node.region, &*node.rack),
@@ -110,12 +110,12 @@ pub fn domains(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec
         };
         let domain_index = *domain_indices.entry(key).or_insert(members_by_domain.len());
         members_by_domain.resize(members_by_domain.len().max(domain_index + 1), Vec::new());
-        members_by_domain[domain_index].push(number);
+        members_by_domain[domain_index].push(node_index);
     }
     members_by_domain
 }
 
-/// A scenario with failures as steps, in place of its section `failures`.
+/// A scenario whose `failures` section has been replaced by script steps.
 pub struct Scripted {
     /// The scenario, with replacement nodes added to its nodes.
     pub spec: Spec,
@@ -125,10 +125,10 @@ pub struct Scripted {
     pub causes: Vec<&'static str>,
 }
 
-/// The scenario of one seed, in which the failures between `warmup` and `duration` are steps of the script.
+/// Samples the failures between `warmup` and `duration` for `seed`, and returns the scenario with them as script steps.
 ///
 /// # Errors
-/// A distribution is invalid, or there are too many failures.
+/// Fails if a distribution is invalid or there are too many failures.
 pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripted, InputError> {
     let (Some(section), Some(end)) = (&spec.failures, spec.duration) else {
         return Ok(with_steps(spec, &[], Span::MAX));
@@ -136,7 +136,7 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
     let classes = FailureClass::all(section, files)?;
     let name_table = NameTable::of(spec);
     let mut failures = Vec::new();
-    let mut misses = 0;
+    let mut empty_bursts = 0;
     for class in &classes {
         for domain in domains(&name_table, class.failure_domain) {
             let (cause, stream) = class.cause_and_stream(domain[0]);
@@ -149,18 +149,18 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
                 }
                 let down_for = Span((class.down_for.quantile(stream.unit()).round() as u64).clamp(1, VALUE_MAX));
                 let loses_disk = class.loses_disks;
-                let before = failures.len();
+                let count_before = failures.len();
                 for &node in &domain {
                     let is_hit = match class.failure_domain {
-                        FailureDomain::Burst(share) => stream.chance(share),
+                        FailureDomain::Burst(fraction) => stream.chance(fraction),
                         _ => true,
                     };
                     if is_hit {
                         failures.push(Failure { at, node, loses_disk, down_for, cause });
                     }
                 }
-                misses += usize::from(failures.len() == before);
-                if failures.len() + misses > FAILURES_MAX {
+                empty_bursts += usize::from(failures.len() == count_before);
+                if failures.len() + empty_bursts > FAILURES_MAX {
                     return Err(too_many(FAILURES_MAX, "failures"));
                 }
             }
@@ -173,33 +173,33 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
     Ok(with_steps(spec, &failures, end))
 }
 
-fn too_many(most: usize, what: &str) -> InputError {
-    let error = InputError::new(format!("more than {most} {what} in this run")).field("failures");
+fn too_many(max: usize, noun: &str) -> InputError {
+    let error = InputError::new(format!("more than {max} {noun} in this run")).field("failures");
     error.hint("shorten `duration`, or use `nines`")
 }
 
-/// The scenario with these failures as steps. They are in the order of time, and all that last beyond `end` are healed
-/// there. A failure of a node that is down has no effect.
+/// Returns the scenario with `failures` appended as script steps. They must be sorted by time. Failures that would last
+/// beyond `end` are healed at `end`, and a failure of a node that is already down has no effect.
 pub fn with_steps(spec: &Spec, failures: &[Failure], end: Span) -> Scripted {
-    let mut timeline = Timeline::new(NameTable::of(spec), end);
+    let mut writer = Timeline::new(NameTable::of(spec), end);
     let replaces = spec.failures.as_ref().is_some_and(Failures::replaces);
-    let given = timeline.slots.len();
-    let are_one = |left: &Failure, right: &Failure| {
+    let original_nodes = writer.slots.len();
+    let is_same_event = |left: &Failure, right: &Failure| {
         *right == Failure { node: right.node, ..*left } && !["disk", "machine"].contains(&left.cause)
     };
-    for together in failures.chunk_by(are_one) {
-        timeline.replace_before(together[0].at);
-        timeline.fail(together, replaces);
+    for simultaneous in failures.chunk_by(is_same_event) {
+        writer.replace_before(simultaneous[0].at);
+        writer.fail(simultaneous, replaces);
     }
-    timeline.replace_before(end);
-    let mut spec = if timeline.slots.len() > given { timeline.name_table.listed(spec) } else { spec.clone() };
+    writer.replace_before(end);
+    let mut spec = if writer.slots.len() > original_nodes { writer.name_table.listed(spec) } else { spec.clone() };
     spec.failures = None;
-    let (causes, steps): (Vec<_>, Vec<_>) = timeline.steps.into_iter().unzip();
+    let (causes, steps): (Vec<_>, Vec<_>) = writer.steps.into_iter().unzip();
     spec.script.extend(steps);
-    Scripted { spec, slots: timeline.slots, causes }
+    Scripted { spec, slots: writer.slots, causes }
 }
 
-/// Follows the nodes through their failures, and writes the steps.
+/// Tracks the state of each node through its failures, and generates the script steps.
 struct Timeline {
     name_table: NameTable,
     end: Span,
@@ -227,18 +227,18 @@ impl Timeline {
     }
 
     /// Adds the steps for simultaneous failures, which differ only in their nodes.
-    fn fail(&mut self, together: &[Failure], replaces: bool) {
-        let Failure { at, loses_disk, cause, .. } = together[0];
-        let until = together[0].until().min(self.end);
-        let is_for_good = replaces && loses_disk;
+    fn fail(&mut self, failures: &[Failure], replaces: bool) {
+        let Failure { at, loses_disk, cause, .. } = failures[0];
+        let until = failures[0].until().min(self.end);
+        let is_permanent = replaces && loses_disk;
         let mut nodes = Vec::new();
-        for failure in together {
+        for failure in failures {
             let node = self.occupants[failure.node];
             if self.up_after[node].is_some_and(|up_after| at > up_after) {
                 nodes.push(Select::Node(self.name(node)));
-                self.up_after[node] = if !is_for_good { Some(until) } else { None };
-                // No step begins at the end itself.
-                if is_for_good {
+                self.up_after[node] = if !is_permanent { Some(until) } else { None };
+                // No step may start exactly at the end.
+                if is_permanent {
                     self.due.push((until.min(self.end - Span(1)), failure.node));
                 }
             }
@@ -246,11 +246,11 @@ impl Timeline {
         if !nodes.is_empty() {
             let disk = if loses_disk { DiskFate::Lost } else { DiskFate::Kept };
             let crash = Action::Crash(Crash { nodes: Selector(nodes), disk, announced: false, silent: false });
-            self.steps.push((cause, Step { for_: (!is_for_good).then(|| until - at), ..Step::at(at, crash) }));
+            self.steps.push((cause, Step { for_: (!is_permanent).then(|| until - at), ..Step::at(at, crash) }));
         }
     }
 
-    /// Replaces the nodes that are due before a time. A command waits until some member runs.
+    /// Adds the replacements that are due before `before`. A command is delayed until some member is running.
     fn replace_before(&mut self, before: Span) {
         while let Some(next) = (0..self.due.len()).min_by_key(|&next| self.due[next]) {
             // The member that has been running longest has the most complete view.
@@ -275,11 +275,11 @@ impl Timeline {
 
     /// Creates a spare modelled on the initial member of a slot, named `n3-2`, then `n3-3`.
     fn replacement_of(&self, slot: usize) -> NodeInfo {
-        let first = &self.name_table.nodes[slot];
+        let original = &self.name_table.nodes[slot];
         // Names have at most 64 characters.
-        let mut names = (2..).map(|number| format!("{:.58}-{number}", first.name));
+        let mut names = (2..).map(|number| format!("{:.58}-{number}", original.name));
         let name = names.find(|name| self.name_table.node(name).is_none()).expect("there are more numbers than nodes");
-        NodeInfo { name, member: false, ..first.clone() }
+        NodeInfo { name, member: false, ..original.clone() }
     }
 }
 
@@ -289,7 +289,7 @@ mod tests {
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
-    /// The steps of failures that are given as second, node, cause and seconds down.
+    /// Formats the steps generated for `failures`, each given as (second, node, cause, seconds down).
     fn steps(repair: &str, failures: &[(u64, usize, &'static str, u64)]) -> Vec<String> {
         let text = format!(
             r#"{{ "version": 1, "cluster": {{ "nodes": 3 }},
@@ -309,8 +309,8 @@ mod tests {
             let at = step.at.expect("it has a time");
             match &step.action {
                 Action::Crash(crash) => {
-                    let lasts = step.for_.map_or(String::new(), |lasts| format!(" for {lasts}"));
-                    format!("{at} crash {} {:?}{lasts}", crash.nodes.0[0], crash.disk)
+                    let duration = step.for_.map_or(String::new(), |duration| format!(" for {duration}"));
+                    format!("{at} crash {} {:?}{duration}", crash.nodes.0[0], crash.disk)
                 }
                 Action::Replace(Replace { node, with, via: Some(via) }) => format!("{at} {node} to {with} via {via}"),
                 other => panic!("{other:?}"),

@@ -1,4 +1,4 @@
-//! The keys of a run: those that the file names, and those that client groups generate from a count.
+//! Assigns ids to the keys of a run: those named in the scenario, and those that client groups generate from a count.
 //!
 //! The keys of a prefix get consecutive ids, as many as its largest group needs, so groups with the same prefix share
 //! keys. They are called `k1 …`, as nodes are `n1 …`; an entry of such a name in `keys` refers to the generated key.
@@ -8,8 +8,8 @@ use crate::cluster::known_keys::{FirstValue, Place};
 use crate::kernel::ids::{GroupId, KeyId};
 use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice};
 
-/// The number of keys that a group generates from a count; `None` if the group lists its keys, takes them from a trace,
-/// or creates them during the run.
+/// Returns the number of keys that a group generates from a count, or `None` if it lists its keys, takes them from a
+/// trace, or creates them during the run.
 fn key_count(group: &ClientGroup) -> Option<u32> {
     if matches!(group.arrival, Arrival::Trace(_)) {
         return None;
@@ -18,7 +18,7 @@ fn key_count(group: &ClientGroup) -> Option<u32> {
 }
 
 impl Builder<'_> {
-    /// Numbers all keys, and sets their ring positions and initial values.
+    /// Assigns ids to all keys, and sets their ring positions and initial values.
     pub(super) fn place_keys(&mut self) {
         self.count_keys();
         let spec = self.spec;
@@ -33,17 +33,17 @@ impl Builder<'_> {
                     self.fail(&format!("{path}.first"), format!("{first} has no range of its own"));
                 }
                 self.keys.put(id, Place::First(node));
-            } else if let Some(at) = key.at {
-                self.keys.put(id, Place::At(at.0));
+            } else if let Some(position) = key.at {
+                self.keys.put(id, Place::At(position.0));
             }
             if let Some(value) = &key.value {
                 let literal = self.texts.literal(value);
                 self.keys.preload([id], FirstValue::Literal(literal));
             }
         }
-        for (number, group) in spec.clients.iter().enumerate() {
+        for (index, group) in spec.clients.iter().enumerate() {
             // A key's initial value comes from the file's `keys`, or else from the first group that uses the key.
-            let value = FirstValue::OfGroup(GroupId(number as u16));
+            let value = FirstValue::OfGroup(GroupId(index as u16));
             let keys: Vec<KeyId> = match (&group.arrival, &group.keys) {
                 (Arrival::Trace(trace), _) => {
                     files.traces[&trace.file].keys.iter().map(|key| self.keys.enter(key)).collect()
@@ -60,7 +60,7 @@ impl Builder<'_> {
                 self.keys.preload(keys, value);
             }
         }
-        // A key that only the script knows exists from its first write on.
+        // A key that appears only in the script has no value until its first write.
         for step in &spec.script {
             step.action.keys().iter().for_each(|key| _ = self.keys.enter(key));
         }
@@ -72,7 +72,7 @@ impl Builder<'_> {
         for group in &self.spec.clients {
             let Some(count) = key_count(group) else { continue };
             match prefixes.iter_mut().find(|(prefix, _)| *prefix == group.key_prefix.0) {
-                Some((_, most)) => *most = count.max(*most),
+                Some((_, max_count)) => *max_count = count.max(*max_count),
                 None => prefixes.push((group.key_prefix.0.clone(), count)),
             }
         }
@@ -84,7 +84,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The id of the first key in a group's range.
+    /// Returns the id of the first key in a group's range.
     pub(super) fn first_key(&self, group: &ClientGroup) -> KeyId {
         self.keys.first_of(&group.key_prefix).unwrap_or(KeyId(0))
     }

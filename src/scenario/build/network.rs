@@ -1,4 +1,4 @@
-//! Builds the section `network`: locations, delays and links.
+//! Builds the network configuration from the `network` section: locations, delays and links.
 
 use std::collections::BTreeSet;
 
@@ -12,9 +12,9 @@ use crate::scenario::files::Files;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::{ClientGroup, Location, Spec};
 
-/// A quantile of the slowest one-way delay between two nodes, in nanoseconds; `None` if the network is invalid.
+/// Returns a quantile of the slowest one-way delay between nodes, in nanoseconds, or `None` if the network is invalid.
 pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {
-    // A seed decides which nodes a link has, but not its delay.
+    // Any seed will do: it affects which nodes a link connects, but not its delay.
     let mut builder = Builder::new(spec, 1, files);
     let mut network = builder.network();
     network.links.extend(builder.links());
@@ -29,7 +29,7 @@ impl Builder<'_> {
         Place { region: self.region(region).unwrap_or(0), rack: self.rack(region, rack).unwrap_or(0) }
     }
 
-    /// Where each group and each scripted client is.
+    /// Returns the location of each client group, followed by those of the scripted clients.
     pub(super) fn sites(&mut self) -> Vec<Site> {
         let mut groups: Vec<Site> = self.spec.clients.iter().map(|group| self.site_of(group)).collect();
         groups.extend(self.name_table.scripted.iter().map(|_| Site::Nowhere));
@@ -52,16 +52,16 @@ impl Builder<'_> {
         }
     }
 
-    /// The locations and delays; [`Builder::links`] adds the links of the file.
+    /// Builds the locations and delays. The scenario's explicit links come from [`Builder::build_links`].
     pub(super) fn network(&mut self) -> Config {
         let network = &self.spec.network;
         let nodes = self.name_table.nodes.iter().map(|node| self.place(&node.region, &node.rack)).collect();
         let groups = self.sites();
-        let mut optional =
+        let mut optional_delay =
             |name: &str, delay: &Option<_>| delay.as_ref().map(|delay| self.delay(&format!("network.{name}"), delay));
-        let within_rack = optional("within_rack", &network.within_rack);
-        let between_regions = optional("between_regions", &network.between_regions);
-        let client = optional("client", &network.client);
+        let within_rack = optional_delay("within_rack", &network.within_rack);
+        let between_regions = optional_delay("between_regions", &network.between_regions);
+        let client = optional_delay("client", &network.client);
         Config {
             regions: self.name_table.regions.len() as u32,
             nodes,
@@ -80,10 +80,10 @@ impl Builder<'_> {
         }
     }
 
-    /// A link for each direction between two regions that the table of round trips measures.
+    /// Returns a one-way link rule for each ordered pair of regions in the round-trip table.
     fn round_trips(&self) -> Vec<LinkRule> {
         let Some(file) = &self.spec.network.round_trips else { return Vec::new() };
-        let ways = self.files.round_trips[&file.file]
+        let delays = self.files.round_trips[&file.file]
             .one_way_delays(&self.name_table.regions)
             .expect("the table was checked")
             .delays;
@@ -93,59 +93,60 @@ impl Builder<'_> {
             delay: Some(Delay::same(Dist::Constant(one_way.0))),
             ..LinkRule::default()
         };
-        ways.into_iter().map(link).collect()
+        delays.into_iter().map(link).collect()
     }
 
     /// Adds notices for surprising delays between regions: direct links that are slower than a detour, and round trips
     /// that exceed the peer timeout.
     pub(super) fn warn_of_region_delays(&mut self, network: &Config) {
-        /// A shorter round trip, as between zones, is of the size of other delays.
+        /// Shorter round trips, such as those between zones, are comparable to other delays.
         const FAR_NS: u64 = 10_000_000;
         if network.regions < 2 {
             return;
         }
-        let map = Topology::new(network);
+        let topology = Topology::new(network);
         let name = |region: u32| &self.name_table.regions[region as usize];
         let mut notices = Vec::new();
-        let detours = map.detours();
-        let gain =
-            |&[from, over, to]: &[u32; 3]| map.mean_ns(from, to) - map.mean_ns(from, over) - map.mean_ns(over, to);
-        if let Some(most @ &[from, over, to]) = detours.iter().max_by_key(|detour| gain(detour)) {
-            let direct = map.mean_ns(from, to);
+        let detours = topology.detours();
+        let gain = |&[from, via, to]: &[u32; 3]| {
+            topology.mean_ns(from, to) - topology.mean_ns(from, via) - topology.mean_ns(via, to)
+        };
+        if let Some(best @ &[from, via, to]) = detours.iter().max_by_key(|detour| gain(detour)) {
+            let direct = topology.mean_ns(from, to);
             notices.push(format!(
                 "network: a detour through a third region would be faster for {} of the links between regions, most of all \
                  {} to {} ({}; through {} {}); messages still take the direct link",
-                detours.len(), name(from), name(to), time(direct), name(over), time(direct - gain(most)),
+                detours.len(), name(from), name(to), time(direct), name(via), time(direct - gain(best)),
             ));
         }
         let regions: BTreeSet<u32> = network.nodes.iter().map(|place| place.region).collect();
         let pairs = regions.iter().flat_map(|&from| regions.range(from + 1..).map(move |&to| (from, to)));
-        let trips = pairs.map(|(from, to)| (map.mean_ns(from, to) + map.mean_ns(to, from), from, to));
-        let longest = trips.filter(|trip| trip.0 < LONGEST).max();
-        if let Some((trip, ..)) = longest.filter(|trip| trip.0 >= FAR_NS && self.forwards_writes_needlessly()) {
+        let round_trips = pairs.map(|(from, to)| (topology.mean_ns(from, to) + topology.mean_ns(to, from), from, to));
+        let longest = round_trips.filter(|rtt| rtt.0 < LONGEST).max();
+        if let Some((rtt, ..)) = longest.filter(|rtt| rtt.0 >= FAR_NS && self.forwards_writes_needlessly()) {
             notices.push(format!(
                 "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (up to {}), \
                  although W needs none; \"contacted\" does not, but more reads may be stale",
-                time(trip)
+                time(rtt)
             ));
         }
-        if let Some(patience) = self.spec.cluster.coordination.peer_timeout.0
-            && let Some((trip, from, to)) = longest
-            && patience.0 <= trip
+        if let Some(peer_timeout) = self.spec.cluster.coordination.peer_timeout.0
+            && let Some((rtt, from, to)) = longest
+            && peer_timeout.0 <= rtt
         {
             notices.push(format!(
-                "cluster.coordination.peer_timeout: {patience} is shorter than the round trip from {} to {} ({}), so remote \
+                "cluster.coordination.peer_timeout: {peer_timeout} is shorter than the round trip from {} to {} ({}), so remote \
                  replicas will time out (try {})",
                 name(from),
                 name(to),
-                time(trip),
-                time((trip + trip / 2).next_multiple_of(50_000_000)),
+                time(rtt),
+                time((rtt + rtt / 2).next_multiple_of(50_000_000)),
             ));
         }
         self.notices.extend(notices);
     }
 
-    /// Whether a node that owns no copy forwards to any owner a write that one region could acknowledge.
+    /// Returns whether a non-owner may forward a write to an arbitrary owner although one region could acknowledge it.
     fn forwards_writes_needlessly(&self) -> bool {
         let cluster = &self.spec.cluster;
         let regions = self.name_table.regions.len() as u32;
@@ -159,11 +160,11 @@ impl Builder<'_> {
             && self.spec.clients.iter().any(is_forwarded)
     }
 
-    /// The rules that override the defaults for particular links, in the order of the file.
+    /// Builds the rules that override the defaults for specific links, in file order.
     pub(super) fn links(&mut self) -> Vec<LinkRule> {
         let mut rules = Vec::new();
-        for (number, link) in self.spec.network.links.iter().enumerate() {
-            let path = format!("network.links.{number}");
+        for (index, link) in self.spec.network.links.iter().enumerate() {
+            let path = format!("network.links.{index}");
             let ends = match (&link.between, &link.from, &link.to) {
                 (Some(ends), ..) => [("between.0", &ends[0]), ("between.1", &ends[1])],
                 (None, Some(from), Some(to)) => [("from", from), ("to", to)],
@@ -186,7 +187,7 @@ impl Builder<'_> {
     }
 }
 
-/// A duration in words, rounded up to a microsecond.
+/// Formats a duration, rounded up to a microsecond.
 fn time(ns: u64) -> String {
     duration_text(Span(ns.next_multiple_of(1_000)))
 }
@@ -200,7 +201,7 @@ mod tests {
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
-    /// The run of a cluster with a node in each of these regions.
+    /// Builds a run with one node in each of `regions` and the given round-trip table.
     fn built(regions: &[String], table: String) -> Result<Built, Errors> {
         let text = format!(
             r#"{{ "version": 1, "duration": "1s", "cluster": {{ "nodes": {}, "regions": {regions:?}, "replication": {{ "n": 2 }} }},
@@ -226,13 +227,13 @@ mod tests {
         }
         let built = built(&regions, table).unwrap_or_else(|errors| panic!("{errors}"));
         let network = Network::new(&built.config.network, 1);
-        let way = |from: usize, to: usize| {
+        let one_way_ns = |from: usize, to: usize| {
             let [from, to] = [from, to].map(|node| Endpoint::node(NodeId(node as u32)));
             network.sampler(&network.path(from, to, GroupId(0)), Leg::ReadRequest).sample(12_345)
         };
         for (from, to) in (0..13).flat_map(|from| (from + 1..13).map(move |to| (from, to))) {
             let mean_ns = (entry(from, to) + entry(to, from)) as u64 * 50_000;
-            assert!((way(from, to) + way(to, from)).abs_diff(mean_ns) < 1_000, "{from} to {to}");
+            assert!((one_way_ns(from, to) + one_way_ns(to, from)).abs_diff(mean_ns) < 1_000, "{from} to {to}");
         }
         assert!(built.notices[0].contains("a detour through a third region would be faster"), "{:?}", built.notices);
     }
@@ -240,12 +241,12 @@ mod tests {
     #[test]
     fn gaps_in_a_round_trip_table_are_reported_with_their_location() {
         let regions = ["a", "b"].map(String::from);
-        let wrong = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
+        let error_for = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
         assert_eq!(
-            wrong("ms,a,b\na,,\nb,,\n"),
+            error_for("ms,a,b\na,,\nb,,\n"),
             "x.json:2:51: network.round_trips.file: rtt.csv:2: the round trip between \"a\" and \"b\" is missing\n"
         );
-        assert!(wrong("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
+        assert!(error_for("ms,a,b\na,,-1\nb,9,\n").contains("rtt.csv:2: b: must not be negative"));
         let notices = built(&regions, "ms,a,b\na,,120\nb,100,\n".into()).expect("a table").notices;
         assert_eq!(
             notices,

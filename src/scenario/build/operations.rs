@@ -1,4 +1,4 @@
-//! Builds the operations of scripted clients: their session, their coordinator and their random draws.
+//! Builds the operations of scripted clients, including their session, coordinator and source of randomness.
 
 use super::Builder;
 use crate::cluster::config::{ContextSource, Fates, ScriptedKind, ScriptedOp};
@@ -9,13 +9,12 @@ use crate::scenario::levels::QuorumOverride;
 use crate::scenario::spec as from;
 use crate::version::MergeRule;
 
-/// How long a scripted client waits for its answer if the file does not say, as other clients do.
+/// The default timeout of a scripted client, equal to that of other clients.
 pub(crate) const TIMEOUT: Span = Span::from_secs(2);
 
 impl Builder<'_> {
-    /// The operation of a step.
     pub(super) fn operation(&mut self, path: &str, step: &from::Step) -> ScriptedOp {
-        let here = format!("{path}.{}", step.action.name());
+        let action_path = format!("{path}.{}", step.action.name());
         let operation = step.action.operation().expect("the step is an operation");
         let context = operation.context.map(|context| match context {
             from::PutContext::Rule(rule) => ContextSource::Rule(*rule),
@@ -34,7 +33,7 @@ impl Builder<'_> {
             kind,
             key: self.key(operation.key),
             via: operation.via.as_ref().map(|via| self.node_id(via)),
-            profile: self.profile(&here, QuorumOverride::of_operation(&operation)),
+            profile: self.profile(&action_path, QuorumOverride::of_operation(&operation)),
             timeout: operation.timeout.map_or(Some(TIMEOUT), |timeout| timeout.0),
             fates: self.fates(&operation),
             draws: step.draws.as_ref().and_then(|draws| self.draws(&format!("{path}.draws"), draws)),
@@ -60,12 +59,12 @@ impl Builder<'_> {
         }
     }
 
-    /// The session of the step's client. Scripted sessions are numbered after those of the groups.
+    /// Returns the session of the step's client. Scripted sessions are numbered after those of the groups.
     fn scripted_session(&self, step: &from::Step) -> SessionId {
         let first = self.first_sessions.last().expect("there is always one after the last group").0;
         let name = step.client.as_ref().expect("an operation has a client");
-        let at = self.name_table.scripted_number(name).expect("a client exists by being named");
-        SessionId(first + at as u32)
+        let index = self.name_table.scripted_number(name).expect("a client exists by being named");
+        SessionId(first + index as u32)
     }
 
     fn fates(&self, operation: &from::Operation<'_>) -> Fates {
@@ -73,7 +72,7 @@ impl Builder<'_> {
         for (name, fates) in operation.legs.iter().flat_map(from::Map::iter) {
             let leg = Leg::named(name).expect("the leg is known");
             match fates {
-                from::LegFates::All(all) => legs.push((leg, None, *all)),
+                from::LegFates::All(fate) => legs.push((leg, None, *fate)),
                 from::LegFates::ByNode(nodes) => {
                     legs.extend(nodes.iter().map(|(node, fate)| (leg, Some(self.node_id(node)), *fate)));
                 }
@@ -82,14 +81,15 @@ impl Builder<'_> {
         Fates { reaches: operation.reaches.as_ref().map(|nodes| self.node_ids(nodes)), legs }
     }
 
-    /// Resolves the request whose random draws a step borrows. `users/2#17` is operation 17, counted from 0, of the
-    /// second session of `users`. If the group is no longer in the file, `session 7#17` names the seventh session
-    /// across all original groups.
+    /// Resolves a step's `draws` field to the request whose random values it reuses.
+    ///
+    /// `users/2#17` is operation 17, counted from 0, of the second session of `users`. If the group is no longer in the
+    /// file, `session 7#17` refers to the seventh session across all original groups.
     fn draws(&mut self, path: &str, text: &str) -> Option<OpId> {
-        let parsed = parse_draws(text).and_then(|BorrowedDraws { of, session, number }| {
+        let parsed = parse_draws(text).and_then(|BorrowedDraws { of: scope, session, number }| {
             let session = session.checked_sub(1)?;
             let first_scripted = self.first_sessions.last().expect("there is always one after the last group").0;
-            Some(match of {
+            Some(match scope {
                 SessionScope::Session => OpId::of_session(SessionId(session), number),
                 SessionScope::ScriptedSession => OpId::scripted(SessionId(session), number),
                 SessionScope::Client(name) => match self.spec.clients.iter().position(|group| group.name.0 == name) {
@@ -98,12 +98,12 @@ impl Builder<'_> {
                     }
                     Some(_) => return None,
                     None => {
-                        let at = self.name_table.scripted_number(name)?;
+                        let index = self.name_table.scripted_number(name)?;
                         // A scripted client is one session.
                         if session != 0 {
                             return None;
                         }
-                        OpId::scripted(SessionId(first_scripted + at as u32), number)
+                        OpId::scripted(SessionId(first_scripted + index as u32), number)
                     }
                 },
             })
@@ -115,17 +115,17 @@ impl Builder<'_> {
     }
 }
 
-/// The request whose random draws a step borrows.
+/// A parsed reference to the request whose random values a step reuses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct BorrowedDraws<'a> {
     of: SessionScope<'a>,
-    /// The session's number, from 1.
+    /// The 1-based session number.
     session: u32,
-    /// The request's number. Each operation takes two numbers, since it may consist of two requests.
+    /// The request number. Each operation takes two numbers, since it may consist of two requests.
     number: u32,
 }
 
-/// The set of sessions within which a session number counts.
+/// The set of sessions that a session number indexes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum SessionScope<'a> {
     /// The sessions of the named group, or the single session of a scripted client.
@@ -136,16 +136,16 @@ enum SessionScope<'a> {
     ScriptedSession,
 }
 
-/// `users/2#17`, `session 7#17` or `scripted 7#17`; a `.2` at the end means the operation's second request.
+/// Parses `users/2#17`, `session 7#17` or `scripted 7#17`. The suffix `.2` selects the operation's second request.
 fn parse_draws(text: &str) -> Option<BorrowedDraws<'_>> {
     let (session, number) = text.split_once('#')?;
     let (number, second) = match number.strip_suffix(".2") {
         Some(number) => (number, 1),
         None => (number, 0),
     };
-    // One number more must be left for the second request.
+    // Leave room for the number of the second request.
     let number = number.parse::<u32>().ok().filter(|number| *number < (1 << 31) - 1)?;
-    let (of, session) = match session.split_once(' ') {
+    let (scope, session) = match session.split_once(' ') {
         Some(("session", session)) => (SessionScope::Session, session),
         Some(("scripted", session)) => (SessionScope::ScriptedSession, session),
         Some(_) => return None,
@@ -154,9 +154,9 @@ fn parse_draws(text: &str) -> Option<BorrowedDraws<'_>> {
             (SessionScope::Client(name), session)
         }
     };
-    // A session's number has 30 bits.
+    // Session ids have 30 bits.
     let session = session.parse().ok().filter(|session| *session < 1 << 30)?;
-    Some(BorrowedDraws { of, session, number: 2 * number + second })
+    Some(BorrowedDraws { of: scope, session, number: 2 * number + second })
 }
 
 #[cfg(test)]
@@ -165,15 +165,15 @@ mod tests {
 
     #[test]
     fn an_operation_is_named_by_group_session_and_number() {
-        let borrowed = |of, session, number| Some(BorrowedDraws { of, session, number });
-        assert_eq!(parse_draws("users/2#17"), borrowed(SessionScope::Client("users"), 2, 34));
-        assert_eq!(parse_draws("users/2#17.2"), borrowed(SessionScope::Client("users"), 2, 35));
-        assert_eq!(parse_draws("session 7#0"), borrowed(SessionScope::Session, 7, 0));
-        assert_eq!(parse_draws("scripted 7#1.2"), borrowed(SessionScope::ScriptedSession, 7, 3));
-        for wrong in
+        let request_ref = |scope, session, number| Some(BorrowedDraws { of: scope, session, number });
+        assert_eq!(parse_draws("users/2#17"), request_ref(SessionScope::Client("users"), 2, 34));
+        assert_eq!(parse_draws("users/2#17.2"), request_ref(SessionScope::Client("users"), 2, 35));
+        assert_eq!(parse_draws("session 7#0"), request_ref(SessionScope::Session, 7, 0));
+        assert_eq!(parse_draws("scripted 7#1.2"), request_ref(SessionScope::ScriptedSession, 7, 3));
+        for invalid in
             ["users#17", "users/2", "users/b#1", "users/2#-1", "users/2#4294967295", "session #1", "7#1", "users/2#1.3"]
         {
-            assert_eq!(parse_draws(wrong), None, "{wrong}");
+            assert_eq!(parse_draws(invalid), None, "{invalid}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Gives the names in a script to the nodes that play their `roles` on the ring of this run.
+//! Implements `roles`, which maps the node names in a script to nodes by their rank in a key's preference list.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,22 @@ use crate::network::EndpointSet;
 use crate::scenario::files::Files;
 use crate::scenario::spec::{Map, Position, Roles, Spec};
 
-/// The roles that those members play for a key whose names pass a test.
-pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_named: impl Fn(&str) -> bool) -> Roles {
+/// Returns the roles that members currently have for `key`, limited to those whose names satisfy `is_included`.
+pub(crate) fn current_roles(spec: &Spec, files: &Files, key: &str, is_included: impl Fn(&str) -> bool) -> Roles {
     let mut builder = Builder::new(spec, spec.seed.0, files);
     builder.place_keys();
     let preference = builder.members_by_preference(key);
     let mut places = Vec::new();
     for (index, node) in preference.iter().enumerate() {
         let name = &builder.name_table.nodes[node.index()].name;
-        if is_named(name) {
+        if is_included(name) {
             places.push((name.clone(), builder.peers(*node, &preference[..=index]).len() as u32));
         }
     }
     Roles { key: key.into(), places: Map(places) }
 }
 
-/// A position on the ring that has the same replicas as `key`.
+/// Returns a ring position that has the same replicas as `key`.
 pub(crate) fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Position> {
     let mut builder = Builder::new(spec, spec.seed.0, files);
     builder.place_keys();
@@ -33,7 +33,7 @@ pub(crate) fn key_position(spec: &Spec, files: &Files, key: &str) -> Option<Posi
 }
 
 impl Builder<'_> {
-    /// The preference list of a key, and then the members that it lacks.
+    /// Returns the preference list of `key`, followed by the remaining members.
     fn members_by_preference(&mut self, key: &str) -> Vec<NodeId> {
         let mut candidates = Vec::new();
         if let Some(segment) = self.segment("roles.key", key) {
@@ -49,7 +49,8 @@ impl Builder<'_> {
         nodes
     }
 
-    /// Those of some nodes among which the place of `node` is counted.
+    /// Returns the subset of `nodes` among which `node` is ranked: its region's if replication is per region, or else
+    /// all.
     fn peers(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
         let region_of = |node: NodeId| &self.name_table.nodes[node.index()].region;
         let mut peers = nodes.to_vec();
@@ -59,12 +60,12 @@ impl Builder<'_> {
         peers
     }
 
-    /// The node that each name stands for in the script; `None` if there are no roles.
+    /// Returns the node that each name in the script resolves to, or `None` if no roles apply.
     pub(super) fn cast(&mut self) -> Option<BTreeMap<String, NodeId>> {
         let spec = self.spec;
         let roles = spec.roles.as_ref()?;
         let keys: Vec<_> = spec.script.iter().flat_map(|step| step.action.keys()).collect();
-        // Drills replace the script, and have no use for its roles.
+        // Drills replace the script, so its roles do not apply.
         if keys.is_empty() {
             return None;
         }
@@ -74,52 +75,52 @@ impl Builder<'_> {
         }
 
         let preference = self.members_by_preference(&roles.key);
-        let mut cast = self.numbers.clone();
-        let mut actors = Vec::new();
+        let mut mapping = self.numbers.clone();
+        let mut assigned = Vec::new();
         for (name, place) in &roles.places.0 {
-            match self.actor(name, *place, &preference, &actors) {
-                Ok(actor) => {
-                    // The two swap their names, so that no node gets two.
-                    let displaced = cast[name];
-                    *cast.values_mut().find(|node| **node == actor).expect("each node has a name") = displaced;
-                    cast.insert(name.clone(), actor);
-                    actors.push(actor);
+            match self.actor(name, *place, &preference, &assigned) {
+                Ok(role_node) => {
+                    // Swap the two names, so that no node ends up with both.
+                    let displaced = mapping[name];
+                    *mapping.values_mut().find(|node| **node == role_node).expect("each node has a name") = displaced;
+                    mapping.insert(name.clone(), role_node);
+                    assigned.push(role_node);
                 }
                 Err(reason) => self.fail(&format!("roles.places.{name}"), reason),
             }
         }
-        self.notices.extend(self.notice_of_cast(roles, &cast));
-        Some(cast)
+        self.notices.extend(self.notice_of_cast(roles, &mapping));
+        Some(mapping)
     }
 
     fn actor(&self, name: &str, place: u32, preference: &[NodeId], taken: &[NodeId]) -> Result<NodeId, String> {
-        let Some(&namesake) = self.numbers.get(name) else {
+        let Some(&named_node) = self.numbers.get(name) else {
             return Err(format!("no node is called {name}; give the role the name of one, here and in the script"));
         };
-        let peers = self.peers(namesake, preference);
+        let peers = self.peers(named_node, preference);
         if !(1..=peers.len()).contains(&(place as usize)) {
             return Err(format!("there is no place {place}; take one from 1 to {}", peers.len()));
         }
-        let actor = peers[place as usize - 1];
-        if taken.contains(&actor) && !self.per_region().is_empty() {
-            let region = &self.name_table.nodes[namesake.index()].region;
+        let node = peers[place as usize - 1];
+        if taken.contains(&node) && !self.per_region().is_empty() {
+            let region = &self.name_table.nodes[named_node.index()].region;
             return Err(format!(
                 "two names have place {place} in the region {region}; if the regions have changed, \
                  rename each role and its uses in the script after a node of its former region"
             ));
         }
-        if taken.contains(&actor) {
+        if taken.contains(&node) {
             return Err(format!("two names have place {place}; give each its own"));
         }
-        Ok(actor)
+        Ok(node)
     }
 
-    fn notice_of_cast(&self, roles: &Roles, cast: &BTreeMap<String, NodeId>) -> Option<String> {
+    fn notice_of_cast(&self, roles: &Roles, mapping: &BTreeMap<String, NodeId>) -> Option<String> {
         let mut changes = Vec::new();
         for (name, _) in &roles.places.0 {
-            let actor = &self.name_table.nodes[cast.get(name)?.index()].name;
-            if actor != name {
-                changes.push(format!("{name} stands for {actor}"));
+            let actual_name = &self.name_table.nodes[mapping.get(name)?.index()].name;
+            if actual_name != name {
+                changes.push(format!("{name} stands for {actual_name}"));
             }
         }
         if changes.is_empty() {
@@ -132,7 +133,9 @@ impl Builder<'_> {
         ))
     }
 
-    /// A partition of all roles is one of the whole cluster, so nodes that were added since go with the last role.
+    /// Adds the members without a side to the side of the last role. A partition that covers all roles is meant to
+    /// cover
+    /// the whole cluster, including nodes that were added to the scenario later.
     pub(super) fn add_nodes_without_a_role(&self, sides: &mut [EndpointSet]) {
         let Some(roles) = &self.spec.roles else { return };
         let side_of = |node: &NodeId| sides.iter().position(|side| side.nodes.contains(node));

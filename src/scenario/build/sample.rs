@@ -1,8 +1,8 @@
-//! Builds a run with `sample`, in which each simulated key and operation represents many real ones, in real time
-//! (`docs/methods/drills.md`).
+//! Builds sampled runs (`sample`), in which each simulated key and operation represents many real ones. Time is not
+//! scaled. See `docs/methods/drills.md`.
 //!
-//! Clients keep the keys that the file gives them. The rest of `cluster.data` is cold: keys that no client reads or
-//! writes.
+//! Clients use only the keys that the scenario gives them. The rest of `cluster.data` consists of cold keys, which no
+//! client reads or writes.
 
 mod strata;
 
@@ -25,32 +25,29 @@ use crate::workload::config as to;
 
 /// The approximate bytes that a key and its version add to a value in a stream.
 const KEY_OVERHEAD: f64 = 32.0;
-/// The keys per batch. Batches are small because the last batch of a stream does not wait for the throttle.
+/// The number of keys per batch. Batches are small because the last batch of a stream does not wait for the throttle.
 const BATCH_KEYS: f64 = 4.0;
 
-/// The share of a group's operations that write.
+/// Returns the fraction of a group's operations that write.
 pub(crate) fn write_share(group: &ClientGroup) -> f64 {
     let mix = group.shares();
     let writes = mix.update + mix.remove + mix.put + mix.delete + mix.write_then_read;
     writes / (writes + mix.get)
 }
 
-/// The mean size of a group's values in bytes. If the sizes are in a file that has not been read yet, the default size
-/// is used.
+/// Returns the mean size of a group's values in bytes, or the default size if the sizes are in a file that has not been
+/// loaded yet.
 pub(crate) fn value_size(group: &ClientGroup, files: &Files) -> f64 {
     let mean = checked("", &group.value_size, None, files).map_or(1e3, |dist| dist.mean());
     if mean.is_finite() { mean.max(1.0) } else { 1e3 }
 }
 
-/// The number of real keys per key that the file declares, chosen so that the real keys hold `cluster.data`.
+/// Returns the number of real keys per declared key, chosen so that the real keys add up to `cluster.data`.
 pub(crate) fn real_keys_per_counted_key(spec: &Spec, files: &Files) -> f64 {
     let mut bytes = BTreeMap::new();
     for group in &spec.clients {
         let group_bytes = f64::from(group.keys.count().unwrap_or(0)) * value_size(group, files);
-        bytes
-            .entry(&group.key_prefix)
-            .and_modify(|most: &mut f64| *most = most.max(group_bytes))
-            .or_insert(group_bytes);
+        bytes.entry(&group.key_prefix).and_modify(|max: &mut f64| *max = max.max(group_bytes)).or_insert(group_bytes);
     }
     let bytes: f64 = bytes.into_values().sum();
     spec.cluster.data.filter(|data| data.0 > 0 && bytes > 0.0).map_or(1.0, |data| data.0 as f64 / bytes)
@@ -60,7 +57,7 @@ fn changes_members(spec: &Spec) -> bool {
     spec.script.iter().any(|step| matches!(step.action, Step::Join(_) | Step::Leave(_) | Step::Replace(_)))
 }
 
-/// The distribution with which a group chooses among its real keys; `None` unless the group has a key count.
+/// Returns a group's distribution over its real keys, or `None` if it has no key count or uses `latest`.
 fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::KeyChoice> {
     let count = keys.count()?.into();
     Some(match keys {
@@ -73,36 +70,36 @@ fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::
     })
 }
 
-/// The scaled-down scenario that is simulated, with a fraction of the keys and operations. Throttles are unchanged,
-/// since nodes charge them for the real keys and hints.
+/// Returns the scenario to simulate, with a fraction of the keys and operations. Throttles are unchanged, since nodes
+/// charge them for the real keys and hints.
 pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
-    let Some(whole) = spec.sample.filter(|sample| *sample > 1) else { return Cow::Borrowed(spec) };
-    let mut thin = spec.clone();
-    let sample = f64::from(whole);
-    let part = |count: f64| (count / sample).round().max(1.0);
-    for (group, keys) in thin.clients.iter_mut().zip(KeySample::from_spec(spec, files, whole).groups) {
+    let Some(ratio) = spec.sample.filter(|sample| *sample > 1) else { return Cow::Borrowed(spec) };
+    let mut scaled = spec.clone();
+    let sample = f64::from(ratio);
+    let scale = |count: f64| (count / sample).round().max(1.0);
+    for (group, keys) in scaled.clients.iter_mut().zip(KeySample::from_spec(spec, files, ratio).groups) {
         if let Arrival::Open(open) = &mut group.arrival {
             open.rate.events /= sample;
         }
-        group.operations.0 = group.operations.0.map(|each| part(each as f64) as u64);
+        group.operations.0 = group.operations.0.map(|per_session| scale(per_session as f64) as u64);
         if let Some(keys) = keys {
             group.keys.set_count(keys.count);
         }
     }
-    if let Mechanism::On(buffer) = &mut thin.cluster.storage.buffer {
-        buffer.count = part(buffer.count.into()) as u32;
+    if let Mechanism::On(buffer) = &mut scaled.cluster.storage.buffer {
+        buffer.count = scale(buffer.count.into()) as u32;
     }
-    Cow::Owned(thin)
+    Cow::Owned(scaled)
 }
 
-/// The run of a setting with a `sample`.
+/// Builds the run of a setting that has a `sample`.
 pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    let thin = simulated(spec, files);
-    let keys: u64 = thin.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
+    let scaled = simulated(spec, files);
+    let keys: u64 = scaled.clients.iter().filter_map(|group| group.keys.count()).map(u64::from).sum();
     if keys > KEYS {
         return Err(vec![format!("sample: {keys} keys would be simulated (allowed at most {KEYS}) – raise it")]);
     }
-    let mut built = build_as_given(&thin, seed, files)?;
+    let mut built = build_as_given(&scaled, seed, files)?;
     let config = &mut built.config;
     config.sample = sample;
     if sample > 1 {
@@ -116,10 +113,10 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
     Ok(built)
 }
 
-/// Tells the run which real keys each of its keys stands for.
+/// Records in `config` which real keys each simulated key represents.
 fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
-    for ((group, written), sampled) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
-        if let Some((real, sampled)) = real_choice(written).zip(sampled) {
+    for ((group, group_spec), sampled) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
+        if let Some((real, sampled)) = real_choice(group_spec).zip(sampled) {
             let strata = keys.strata[sampled.used].to_vec();
             group.keys = to::KeyChoice::Sampled { real: Box::new(real), strata, sample: config.sample };
         }
@@ -127,11 +124,11 @@ fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
     config.keys.set_sample(keys.strata, config.sample);
 }
 
-/// Whether some simulated key is written less often than a real key, because it represents fewer keys than a simulated
-/// operation represents operations.
+/// Returns whether some simulated key is written less often than a real key, because it represents fewer keys than a
+/// simulated operation represents operations.
 pub(crate) fn has_starved_keys(config: &RunConfig) -> bool {
-    let mut written = config.keys.strata().iter().filter(|stratum| stratum.write_rate > 0.0);
-    written.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
+    let mut written_strata = config.keys.strata().iter().filter(|stratum| stratum.write_rate > 0.0);
+    written_strata.any(|stratum| f64::from(config.sample) >= 1.5 * stratum.weight as f64)
 }
 
 fn starved_keys(config: &RunConfig) -> Option<String> {
@@ -145,27 +142,27 @@ fn starved_keys(config: &RunConfig) -> Option<String> {
 /// percentile. Samples report no latencies, so a hedge only has to be rare, and early enough to rescue a read from an
 /// unresponsive node. Coordinators estimate their delay as in a warm start.
 fn fix_hedges(config: &mut RunConfig) {
-    for at in 0..config.groups.len() {
-        let Hedge::Percentile(rules) = config.groups[at].driver.hedge else { continue };
-        let delay = config.slow_read_of(&config.groups[at..=at], rules.percentile, 4).max(rules.at_least);
-        config.groups[at].driver.hedge = Hedge::After(delay.min(rules.at_most.unwrap_or(Span::MAX)));
+    for index in 0..config.groups.len() {
+        let Hedge::Percentile(rules) = config.groups[index].driver.hedge else { continue };
+        let delay = config.slow_read_of(&config.groups[index..=index], rules.percentile, 4).max(rules.at_least);
+        config.groups[index].driver.hedge = Hedge::After(delay.min(rules.at_most.unwrap_or(Span::MAX)));
     }
 }
 
-/// A notice if the failure detector counts unanswered requests, since a sample sends far fewer requests than the real
-/// load.
+/// Returns a notice if the failure detector counts unanswered requests, since a sample sends far fewer requests than
+/// the real load.
 fn starved_detector_notice(config: &RunConfig) -> Option<String> {
     let counts_requests = matches!(config.node.detector, Detector::Local { .. } | Detector::Gossiped { .. });
     let has_fault = config.steps.iter().any(|step| matches!(step.action, Action::Fault(_)));
-    let has_no_way_round = config.node.coordination.peer_timeout.is_none() && config.node.reads.ask != Fanout::All;
-    if !counts_requests || !has_fault || !has_no_way_round {
+    let has_no_fallback = config.node.coordination.peer_timeout.is_none() && config.node.reads.ask != Fanout::All;
+    if !counts_requests || !has_fault || !has_no_fallback {
         return None;
     }
     Some("sample: the failure detector counts requests and gets few, so more operations fail than at full load".into())
 }
 
-/// Slows the streams down until the simulated keys take as long as the real data. Keys of every weight are spread evenly,
-/// so their mean weight will do.
+/// Throttles streaming so that the simulated keys take as long to transfer as the real data. Keys of every weight are
+/// spread evenly, so it is enough to use their mean weight.
 fn slow_streams_to_real_size(
     spec: &Spec,
     config: &mut RunConfig,
@@ -188,20 +185,20 @@ fn slow_streams_to_real_size(
             (0..config.keys.count()).filter_map(real_size).sum::<f64>() / bytes
         }
     };
-    let mut bulk =
+    let mut streaming =
         StreamingConfig { weight, rate: None, disk: spec.cluster.storage.throughput.0.map(|disk| disk.0 as f64) };
     let transfer = &mut config.node.transfer;
-    bulk.rate = transfer.throttle.into_iter().chain(bulk.max_rate(config.network.bandwidth)).reduce(f64::min);
+    streaming.rate = transfer.throttle.into_iter().chain(streaming.max_rate(config.network.bandwidth)).reduce(f64::min);
     let batch = BATCH_KEYS * bytes / config.keys.preloaded().max(1) as f64;
     transfer.batch = (transfer.batch as f64 / weight).max(batch).max(1.0) as u64;
-    transfer.throttle = bulk.rate.map(|rate| rate / weight);
-    if bulk.rate.is_none() {
+    transfer.throttle = streaming.rate.map(|rate| rate / weight);
+    if streaming.rate.is_none() {
         notices.push("cluster.transfer.throttle: without it, data of any size moves in no time".into());
     }
     if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
         notices.push("network.links: their bandwidth does not slow a stream of real size down".into());
     }
-    config.bulk = Some(bulk);
+    config.bulk = Some(streaming);
     config.node.moves_bulk = true;
     Ok(())
 }

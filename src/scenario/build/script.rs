@@ -1,4 +1,4 @@
-//! The section `script`: steps, and their faults and commands.
+//! Builds the steps of the `script` section, including their faults and admin commands.
 
 use super::Builder;
 use crate::cluster::config::{self as to, When};
@@ -15,15 +15,15 @@ use crate::scenario::names::Name;
 use crate::scenario::spec as from;
 
 impl Builder<'_> {
-    /// All steps of the file.
+    /// Builds all steps of the script, in file order.
     pub(super) fn script(&mut self) -> Vec<to::Step> {
         let spec = self.spec;
-        spec.script.iter().enumerate().map(|(number, step)| self.step(number, step)).collect()
+        spec.script.iter().enumerate().map(|(index, step)| self.step(index, step)).collect()
     }
 
-    fn step(&mut self, number: usize, step: &from::Step) -> to::Step {
+    fn step(&mut self, index: usize, step: &from::Step) -> to::Step {
         let name = step.name.as_ref().map(|name| name.to_string());
-        let path = format!("script.{}", name.clone().unwrap_or_else(|| number.to_string()));
+        let path = format!("script.{}", name.clone().unwrap_or_else(|| index.to_string()));
         let when = match &step.after {
             None => When::At(SimTime(step.at.expect("a step is `at` a time or `after` another").0)),
             Some(after) => {
@@ -42,7 +42,7 @@ impl Builder<'_> {
         to::Step {
             name,
             when,
-            lasts: step.for_.map(|lasts| Dist::Constant(lasts.0)),
+            lasts: step.for_.map(|duration| Dist::Constant(duration.0)),
             repeat: step.repeat.as_ref().map(|repeat| (repeat.every, repeat.times)),
             turn: None,
             picks: step.picks.as_ref().map(|picks| Box::new(self.picks(picks))),
@@ -51,15 +51,17 @@ impl Builder<'_> {
         }
     }
 
-    fn picks(&self, written: &from::Picks) -> ScriptedChoices {
+    fn picks(&self, spec: &from::Picks) -> ScriptedChoices {
         let mut picks = ScriptedChoices::default();
-        picks.read_order = self.node_ids(&written.asks);
-        picks.forward_order = self.node_ids(&written.forwards_to);
-        picks.read_repair = written.read_repair;
+        picks.read_order = self.node_ids(&spec.asks);
+        picks.forward_order = self.node_ids(&spec.forwards_to);
+        picks.read_repair = spec.read_repair;
         picks
     }
 
-    /// `"off"` means no rounds. A step still runs an exchange, as an operator runs a repair.
+    /// Returns an anti-entropy configuration without periodic rounds if a step starts an exchange. `"off"` disables
+    /// only
+    /// the rounds: a step can still run one, just as an operator can run a repair.
     pub(super) fn scripted_anti_entropy(&self) -> Option<AntiEntropy> {
         self.spec.script.iter().any(starts_anti_entropy).then(|| AntiEntropy { every: None, ..defaults() })
     }
@@ -68,14 +70,14 @@ impl Builder<'_> {
         self.spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.pairs == Pairs::All)
     }
 
-    /// The number of a step that another refers to.
+    /// Returns the index of the step called `name`.
     pub(super) fn step_number(&self, name: &Name) -> u32 {
         self.step_numbers[name.0.as_str()] as u32
     }
 
     fn action(&mut self, path: &str, step: &from::Step) -> to::Action {
         let action = &step.action;
-        let here = format!("{path}.{}", action.name());
+        let action_path = format!("{path}.{}", action.name());
         match action {
             from::Action::Get(_) | from::Action::Put(_) | from::Action::Delete(_) | from::Action::Update(_) => {
                 to::Action::Operation(self.operation(path, step))
@@ -84,8 +86,12 @@ impl Builder<'_> {
                 Some(key) => to::Inspect::Key(self.key(key)),
                 None => to::Inspect::Node(self.node_id(inspect.node.as_ref().expect("a key or a node is inspected"))),
             }),
-            from::Action::Restart(restart) => to::Action::Restart(self.nodes(&format!("{here}.nodes"), &restart.nodes)),
-            from::Action::Cleanup(cleanup) => to::Action::Cleanup(self.nodes(&format!("{here}.nodes"), &cleanup.nodes)),
+            from::Action::Restart(restart) => {
+                to::Action::Restart(self.nodes(&format!("{action_path}.nodes"), &restart.nodes))
+            }
+            from::Action::Cleanup(cleanup) => {
+                to::Action::Cleanup(self.nodes(&format!("{action_path}.nodes"), &cleanup.nodes))
+            }
             from::Action::Join(admin) => {
                 let node = self.node_id(&admin.node);
                 // Riak has no seeds: the command on a joining node names the member to contact.
@@ -104,12 +110,12 @@ impl Builder<'_> {
                 self.admin(Admin::Replace { old, new }, &replace.via, &[old, new])
             }
             from::Action::Repair(repair) => to::Action::Repair {
-                nodes: self.nodes(&format!("{here}.nodes"), &repair.nodes),
-                with: repair.with.as_ref().map(|with| self.nodes(&format!("{here}.with"), with)),
+                nodes: self.nodes(&format!("{action_path}.nodes"), &repair.nodes),
+                with: repair.with.as_ref().map(|with| self.nodes(&format!("{action_path}.with"), with)),
             },
             from::Action::Replicate(replicate) => {
                 let (n, per_region) = replicate.copies(&self.name_table.regions);
-                to::Action::Replicate { n: self.byte(&here, "n", n), per_region }
+                to::Action::Replicate { n: self.byte(&action_path, "n", n), per_region }
             }
             from::Action::Run(run) if run.task == Task::AntiEntropy && self.repairs_all() => to::Action::Repair {
                 nodes: vec![self.node_id(&run.node)],
@@ -120,12 +126,12 @@ impl Builder<'_> {
                 node: self.node_id(&run.node),
                 with: run.with.as_ref().map(|with| self.node_id(with)),
             },
-            fault => to::Action::Fault(self.fault(&here, fault)),
+            fault => to::Action::Fault(self.fault(&action_path, fault)),
         }
     }
 
-    fn fault(&mut self, here: &str, action: &from::Action) -> to::Fault {
-        let path = format!("{here}.nodes");
+    fn fault(&mut self, action_path: &str, action: &from::Action) -> to::Fault {
+        let path = format!("{action_path}.nodes");
         match action {
             from::Action::Crash(crash) => to::Fault::Crash {
                 nodes: self.nodes(&path, &crash.nodes),
@@ -153,14 +159,14 @@ impl Builder<'_> {
                 to::Fault::Skew { nodes, clients, by: skew.by.0 }
             }
             from::Action::Cut(cut) => {
-                let mut links = self.cut(here, &cut.between, &cut.from, &cut.to);
+                let mut links = self.cut(action_path, &cut.between, &cut.from, &cut.to);
                 if let CutSpec::Between(sides) = &mut links {
                     self.add_nodes_without_a_role(sides);
                 }
                 to::Fault::Cut(vec![links])
             }
             from::Action::Link(link) => to::Fault::Link {
-                ends: self.cut(here, &link.between, &link.from, &link.to),
+                ends: self.cut(action_path, &link.between, &link.from, &link.to),
                 degrade: Degrade {
                     loss: link.loss.map_or(0.0, |loss| loss.0),
                     duplicate: link.duplicate.map_or(0.0, |duplicate| duplicate.0),
@@ -168,7 +174,7 @@ impl Builder<'_> {
                     extra: link
                         .extra
                         .as_ref()
-                        .map_or(Dist::Constant(0), |extra| self.dist(&format!("{here}.extra"), extra)),
+                        .map_or(Dist::Constant(0), |extra| self.dist(&format!("{action_path}.extra"), extra)),
                 },
             },
             from::Action::Load(load) => to::Fault::Load(to::Load { factor: load.factor, hot_key_fraction: load.hot.0 }),
@@ -188,21 +194,27 @@ impl Builder<'_> {
         }
     }
 
-    /// An administrator's command, issued at `via`. By default it is issued at a seed node that it does not concern, or
-    /// at a member if there are no seeds.
-    fn admin(&self, command: Admin, via: &Option<Name>, about: &[NodeId]) -> to::Action {
+    /// Builds an admin command issued at `via`. By default it is issued at a seed node that is not in `affected`, or
+    /// else
+    /// at a member.
+    fn admin(&self, command: Admin, via: &Option<Name>, affected: &[NodeId]) -> to::Action {
         let via = match via {
             Some(via) => self.node_id(via),
             None => {
-                let mut known = self.seeds();
-                known.extend(self.members());
-                known.iter().find(|node| !about.contains(node)).or(known.first()).copied().unwrap_or(NodeId(0))
+                let mut candidates = self.seeds();
+                candidates.extend(self.members());
+                candidates
+                    .iter()
+                    .find(|node| !affected.contains(node))
+                    .or(candidates.first())
+                    .copied()
+                    .unwrap_or(NodeId(0))
             }
         };
         to::Action::Admin { command, via }
     }
 
-    /// The id of a key that the script names. Every such key has an id.
+    /// Returns the id of a key named in the script. Every such key has one.
     pub(super) fn key(&self, name: &str) -> crate::kernel::ids::KeyId {
         self.keys.id(name).expect("every key of the script was numbered")
     }

@@ -1,4 +1,4 @@
-//! `in_turn`: a fault becomes a step for each of its nodes or racks.
+//! Implements `in_turn`, which expands a fault into one step per node or rack.
 
 use super::Builder;
 use crate::cluster::config::{Action, Fault, RollingTurn, Step, When};
@@ -11,22 +11,22 @@ impl Builder<'_> {
     /// are appended, so that no step changes its number. Steps that wait for the original step wait for its last turn.
     pub(super) fn expand_turns(&self, steps: &mut Vec<Step>) {
         let mut last_turns: Vec<u32> = (0..steps.len() as u32).collect();
-        for (first, written) in self.spec.script.iter().enumerate() {
-            let (Some(in_turn), Action::Fault(fault)) = (&written.in_turn, &steps[first].action) else { continue };
+        for (first, step_spec) in self.spec.script.iter().enumerate() {
+            let (Some(in_turn), Action::Fault(fault)) = (&step_spec.in_turn, &steps[first].action) else { continue };
             let turns = self.turns(fault, in_turn);
-            let whole = steps[first].clone();
+            let original = steps[first].clone();
             let count = turns.len();
-            for (number, fault) in turns.into_iter().enumerate() {
-                let turn = Some(RollingTurn { first_step: first as u32, is_last: number + 1 == count });
-                let step = Step { turn, action: Action::Fault(fault), ..whole.clone() };
-                if number == 0 {
+            for (index, fault) in turns.into_iter().enumerate() {
+                let turn = Some(RollingTurn { first_step: first as u32, is_last: index + 1 == count });
+                let step = Step { turn, action: Action::Fault(fault), ..original.clone() };
+                if index == 0 {
                     steps[first] = step;
                     continue;
                 }
-                let before = std::mem::replace(&mut last_turns[first], steps.len() as u32);
+                let previous = std::mem::replace(&mut last_turns[first], steps.len() as u32);
                 let when = match in_turn.wait.0 {
-                    Some(wait) => When::After { step: before, plus: Dist::Constant(wait.0) },
-                    None => When::Recovered { step: before, plus: Dist::Constant(0) },
+                    Some(wait) => When::After { step: previous, plus: Dist::Constant(wait.0) },
+                    None => When::Recovered { step: previous, plus: Dist::Constant(0) },
                 };
                 steps.push(Step { when, ..step });
             }

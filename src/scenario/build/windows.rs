@@ -4,14 +4,15 @@ use super::Builder;
 use crate::cluster::config::{Action, Fault, Step, Window, WindowSpan};
 use crate::kernel::time::SimTime;
 
-/// The most windows of a run, because each operation records its windows in a 64-bit mask.
+/// The maximum number of windows in a run, because each operation records its windows in a 64-bit mask.
 const WINDOWS_MAX: usize = 64;
 
 const RECOVERY: &str = "recovery";
 
 impl Builder<'_> {
-    /// The windows, in this order: `all` and `settle`, the fault phases if there are faults, the file's windows, the
-    /// named steps with a duration among the first `script_steps`, and `recovery`.
+    /// Builds the windows in this order: `all` and `settle`, the fault phases if there are faults, the scenario's
+    /// windows,
+    /// the named steps with a duration among the first `script_steps`, and `recovery`.
     pub(super) fn windows(&mut self, steps: &[Step], script_steps: usize) -> Vec<Window> {
         let window = |name: &str, span| Window { name: name.to_string(), span };
         let mut windows = vec![window("all", WindowSpan::All), window("settle", WindowSpan::Settle)];
@@ -29,9 +30,9 @@ impl Builder<'_> {
                 format!("{} windows (allowed at most {WINDOWS_MAX}, including the built-in ones)", windows.len()),
             );
         }
-        for (number, step) in steps[..script_steps].iter().enumerate() {
+        for (index, step) in steps[..script_steps].iter().enumerate() {
             let Some(name) = &step.name else { continue };
-            let is_later_turn = step.turn.is_some_and(|turn| turn.first_step != number as u32);
+            let is_later_turn = step.turn.is_some_and(|turn| turn.first_step != index as u32);
             if is_later_turn || !lasts(step) {
                 continue;
             }
@@ -39,18 +40,18 @@ impl Builder<'_> {
                 self.notices.push(format!("more than {WINDOWS_MAX} windows: step {name} and those after it have none"));
                 break;
             }
-            windows.push(window(name, WindowSpan::Step(number as u32)));
+            windows.push(window(name, WindowSpan::Step(index as u32)));
         }
         // The file may already define a window named `recovery`. Chaos heals its faults only when the load ends.
-        let is_free = windows.len() < WINDOWS_MAX && windows.iter().all(|window| window.name != RECOVERY);
-        if is_free && steps[..script_steps].iter().any(|step| step.action.disturbs()) {
+        let can_add_recovery = windows.len() < WINDOWS_MAX && windows.iter().all(|window| window.name != RECOVERY);
+        if can_add_recovery && steps[..script_steps].iter().any(|step| step.action.disturbs()) {
             windows.push(window(RECOVERY, WindowSpan::Recovery));
         }
         windows
     }
 }
 
-/// Whether a step has a duration. Membership changes, repairs and all faults except wipes have one.
+/// Returns whether a step has a duration. Membership changes, repairs and all faults except wipes have one.
 fn lasts(step: &Step) -> bool {
     match &step.action {
         Action::Admin { .. } | Action::Repair { .. } => true,

@@ -14,19 +14,19 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice, Spec};
 use crate::workload::{SCRAMBLED_RANKS, zipf_sum};
 
-/// The fewest keys of a group, in all and on each node. With fewer, a node's share of them would be too coarse.
+/// The minimum number of keys of a group, in total and per node. With fewer, a node's share would be too coarse.
 const KEYS_MIN: f64 = 60.0;
 const KEYS_OF_NODE_MIN: f64 = 30.0;
 /// The target number of simulated keys for a group that has enough operations.
 const KEYS_WANTED: f64 = 500.0;
-/// The writes per key during a fault at which a key almost surely misses one, as do the busier real keys that it
-/// represents.
+/// The number of writes per key during a fault at which a key almost surely misses one, as do the busier real keys that
+/// it represents.
 const WRITES_PER_KEY: f64 = 5.0;
-/// With fewer operations, a hot key would stay stale for a large part of the run.
+/// The minimum number of operations per hot key. With fewer, it would stay stale for a large part of the run.
 const OPERATIONS_OF_HOT_KEY: f64 = 200.0;
 /// The minimum and maximum number of keys that are simulated for a membership change.
 const KEYS_TO_MOVE: (f64, f64) = (20_000.0, 500_000.0);
-/// The keys that each source of a stream should send, so that its share is accurate to a few percent.
+/// The number of keys that each stream source should send, so that its share is accurate to a few percent.
 const KEYS_PER_SOURCE: f64 = 500.0;
 
 /// The simulated keys of a scenario.
@@ -38,9 +38,9 @@ pub(super) struct KeySample {
 
 #[derive(Clone)]
 pub(super) struct GroupKeys {
-    /// The strata that the group's clients use.
+    /// The indices of the strata that the group's clients use.
     pub used: Range<usize>,
-    /// The number of the group's used keys, plus the cold keys that it preloads.
+    /// The number of keys that the group uses, plus the cold keys that it preloads.
     pub count: u32,
 }
 
@@ -54,40 +54,46 @@ struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    fn from_spec((number, spec): (usize, &'a ClientGroup)) -> Option<Group<'a>> {
+    fn from_spec((index, spec): (usize, &'a ClientGroup)) -> Option<Group<'a>> {
         let count = spec.keys.count().filter(|count| *count > 0)?.into();
         let operation_rate = if let Arrival::Open(open) = &spec.arrival { open.rate.per_second() } else { 0.0 };
-        Some(Group { number, spec, count, operation_rate, write_rate: operation_rate * super::write_share(spec) })
+        Some(Group {
+            number: index,
+            spec,
+            count,
+            operation_rate,
+            write_rate: operation_rate * super::write_share(spec),
+        })
     }
 
-    /// The indices of the real keys at which the group's key popularity changes.
+    /// Returns the indices of the real keys at which the group's key popularity changes.
     fn boundaries(&self) -> Vec<u64> {
         let inner = match &self.spec.keys {
             KeyChoice::Zipf(_) => (0..32).map(|power| 1 << power).collect(),
             KeyChoice::Hot(keys) => vec![keys.hot.into()],
             _ => Vec::new(),
         };
-        inner.into_iter().filter(|cut| (1..self.count).contains(cut)).chain([self.count]).collect()
+        inner.into_iter().filter(|boundary| (1..self.count).contains(boundary)).chain([self.count]).collect()
     }
 
-    /// The share of the group's operations that go to the real keys in `part`.
-    fn share(&self, part: &Range<u64>) -> f64 {
-        let among = |count: u64| (part.end - part.start) as f64 / count as f64;
+    /// Returns the fraction of the group's operations that go to the real keys in `range`.
+    fn share(&self, range: &Range<u64>) -> f64 {
+        let fraction_of = |count: u64| (range.end - range.start) as f64 / count as f64;
         match &self.spec.keys {
-            // The ranks beyond the number of keys fall evenly on all keys.
-            KeyChoice::Zipf(law) if self.spec.scrambled => {
-                let sum = |first, last| zipf_sum(law.exponent, first, last);
-                let beyond = sum(self.count + 1, SCRAMBLED_RANKS) * among(self.count);
-                (sum(part.start + 1, part.end) + beyond) / sum(1, SCRAMBLED_RANKS)
+            // Ranks above the key count are spread evenly over all keys.
+            KeyChoice::Zipf(zipf) if self.spec.scrambled => {
+                let sum = |first, last| zipf_sum(zipf.exponent, first, last);
+                let tail = sum(self.count + 1, SCRAMBLED_RANKS) * fraction_of(self.count);
+                (sum(range.start + 1, range.end) + tail) / sum(1, SCRAMBLED_RANKS)
             }
-            KeyChoice::Zipf(law) => {
-                zipf_sum(law.exponent, part.start + 1, part.end) / zipf_sum(law.exponent, 1, self.count)
+            KeyChoice::Zipf(zipf) => {
+                zipf_sum(zipf.exponent, range.start + 1, range.end) / zipf_sum(zipf.exponent, 1, self.count)
             }
             KeyChoice::Hot(keys) if (1..self.count).contains(&keys.hot.into()) => match u64::from(keys.hot) {
-                hot if part.start < hot => keys.share.0 * among(hot),
-                hot => (1.0 - keys.share.0) * among(self.count - hot),
+                hot if range.start < hot => keys.share.0 * fraction_of(hot),
+                hot => (1.0 - keys.share.0) * fraction_of(self.count - hot),
             },
-            _ => among(self.count),
+            _ => fraction_of(self.count),
         }
     }
 }
@@ -95,10 +101,10 @@ impl<'a> Group<'a> {
 /// The inputs, other than the client groups, that decide how many keys are simulated.
 struct Sizes {
     sample: f64,
-    /// The length of the longest fault, or else of the run.
+    /// The duration of the longest fault, or else of the run.
     seconds: f64,
     keys_min: f64,
-    /// `None` unless the members change.
+    /// `None` unless the membership changes.
     keys_to_move: Option<f64>,
 }
 
@@ -106,25 +112,25 @@ impl Sizes {
     fn from_spec(spec: &Spec, sample: u32) -> Sizes {
         let name_table = NameTable::of(spec);
         let members = name_table.nodes.iter().filter(|node| node.member).count().max(1) as f64;
-        let share_of_node = (f64::from(spec.cluster.replication.n) / members).min(1.0);
-        let to_move = KEYS_PER_SOURCE * members / name_table.regions.len().max(1) as f64 / share_of_node;
-        let lasts = spec.script.iter().filter_map(|step| step.for_).max().or(spec.duration);
+        let node_share = (f64::from(spec.cluster.replication.n) / members).min(1.0);
+        let to_move = KEYS_PER_SOURCE * members / name_table.regions.len().max(1) as f64 / node_share;
+        let duration = spec.script.iter().filter_map(|step| step.for_).max().or(spec.duration);
         Sizes {
             sample: sample.into(),
-            seconds: lasts.map_or(0.0, |span| span.as_secs()),
-            keys_min: KEYS_MIN.max(KEYS_OF_NODE_MIN / share_of_node),
+            seconds: duration.map_or(0.0, |span| span.as_secs()),
+            keys_min: KEYS_MIN.max(KEYS_OF_NODE_MIN / node_share),
             keys_to_move: changes_members(spec).then(|| to_move.clamp(KEYS_TO_MOVE.0, KEYS_TO_MOVE.1)),
         }
     }
 
-    /// The simulated keys that a group needs for a part of its real ones.
-    fn needed(&self, group: &Group<'_>, part: &Range<u64>) -> f64 {
+    /// Returns the number of simulated keys that a group needs for a range of its real keys.
+    fn needed(&self, group: &Group<'_>, range: &Range<u64>) -> f64 {
         let keys =
-            |rate: f64, each: f64| (rate * self.seconds / self.sample / each).min(KEYS_WANTED).max(self.keys_min);
-        let of_operations = group.share(part);
-        let of_keys = (part.end - part.start) as f64 / group.count as f64;
-        let if_hot = keys(group.operation_rate, OPERATIONS_OF_HOT_KEY) * of_operations;
-        if_hot.max(keys(group.write_rate, WRITES_PER_KEY) * of_operations.min(of_keys))
+            |rate: f64, per_key: f64| (rate * self.seconds / self.sample / per_key).min(KEYS_WANTED).max(self.keys_min);
+        let operation_fraction = group.share(range);
+        let key_fraction = (range.end - range.start) as f64 / group.count as f64;
+        let needed_if_hot = keys(group.operation_rate, OPERATIONS_OF_HOT_KEY) * operation_fraction;
+        needed_if_hot.max(keys(group.write_rate, WRITES_PER_KEY) * operation_fraction.min(key_fraction))
     }
 }
 
@@ -132,20 +138,22 @@ impl KeySample {
     pub fn from_spec(spec: &Spec, files: &Files, sample: u32) -> KeySample {
         let sizes = Sizes::from_spec(spec, sample);
         let mut keys = KeySample { strata: Vec::new(), groups: vec![None; spec.clients.len()] };
-        let mut rest: Vec<Group<'_>> = spec.clients.iter().enumerate().filter_map(Group::from_spec).collect();
-        let largest = rest.iter().filter(|group| group.spec.preload).map(|group| group.count).max().unwrap_or(1);
-        // A run numbers the keys of its prefixes in this order too.
-        while let Some(prefix) = rest.first().map(|group| &group.spec.key_prefix) {
-            let sharing: Vec<Group<'_>>;
-            (sharing, rest) = rest.into_iter().partition(|group| group.spec.key_prefix == *prefix);
+        let mut remaining: Vec<Group<'_>> = spec.clients.iter().enumerate().filter_map(Group::from_spec).collect();
+        let largest = remaining.iter().filter(|group| group.spec.preload).map(|group| group.count).max().unwrap_or(1);
+        // `Builder::reserve_key_ranges` assigns key ids to the prefixes in this order too.
+        while let Some(prefix) = remaining.first().map(|group| &group.spec.key_prefix) {
+            let same_prefix: Vec<Group<'_>>;
+            (same_prefix, remaining) = remaining.into_iter().partition(|group| group.spec.key_prefix == *prefix);
             let first = keys.count();
-            keys.add_used(&sharing, &sizes);
-            let preloading = sharing.iter().filter(|group| group.spec.preload && spec.cluster.data.is_some());
+            keys.add_used(&same_prefix, &sizes);
+            let preloading = same_prefix.iter().filter(|group| group.spec.preload && spec.cluster.data.is_some());
             let Some(group) = preloading.max_by_key(|group| group.count) else { continue };
             let real = group.count as f64 * real_keys_per_counted_key(spec, files);
             let cold = (real - group.count as f64).max(0.0);
             let simulated = match sizes.keys_to_move {
-                Some(all) => real.min(all * group.count as f64 / largest as f64) - f64::from(keys.count() - first),
+                Some(keys_to_move) => {
+                    real.min(keys_to_move * group.count as f64 / largest as f64) - f64::from(keys.count() - first)
+                }
                 None => cold / sizes.sample,
             };
             let simulated = simulated.max(sizes.keys_min.min(cold)).round();
@@ -160,25 +168,25 @@ impl KeySample {
         keys
     }
 
-    /// The number of simulated keys. It saturates, far above what a run may have.
+    /// Returns the number of simulated keys. It saturates far above the limit for a run.
     fn count(&self) -> u32 {
         self.strata.last().map_or(0, |last| last.first.saturating_add(last.count))
     }
 
-    /// Adds the keys that the groups of one prefix use.
+    /// Adds strata for the keys used by `groups`, which share a prefix.
     fn add_used(&mut self, groups: &[Group<'_>], sizes: &Sizes) {
         let first_stratum = self.strata.len();
         let first_key = self.count();
         let mut start = 0;
         for end in groups.iter().flat_map(Group::boundaries).collect::<BTreeSet<u64>>() {
-            let part = start..end;
+            let range = start..end;
             let real = (end - start) as f64;
             let mut stratum = Stratum::default();
             let mut simulated = real / sizes.sample;
             for group in groups.iter().filter(|group| end <= group.count) {
-                simulated = simulated.max(sizes.needed(group, &part));
-                stratum.operation_rate += group.operation_rate * group.share(&part) / real;
-                stratum.write_rate += group.write_rate * group.share(&part) / real;
+                simulated = simulated.max(sizes.needed(group, &range));
+                stratum.operation_rate += group.operation_rate * group.share(&range) / real;
+                stratum.write_rate += group.write_rate * group.share(&range) / real;
             }
             let simulated = simulated.ceil().min(real) as u64;
             stratum.is_real = u64::from(self.count() - first_key) + simulated == end;

@@ -1,5 +1,5 @@
-//! Runs this command again in a child process, so that the parent survives if the child runs out of memory or is
-//! killed.
+//! Re-executes the current command in a child process, so that the parent survives if the child runs out of memory or
+//! is killed.
 
 #![expect(clippy::disallowed_types, reason = "the command line is a property of the process")]
 
@@ -11,20 +11,20 @@ use std::sync::OnceLock;
 use super::out::Stop;
 use super::{BAD_INPUT, FAILED, INTERRUPTED, memory, stop};
 
-/// The environment variable that tells the child process which part of the command to do.
+/// The environment variable that tells a child process which part of the command to execute.
 const TASK: &str = "DYNAMO_SIM_TASK";
 
-/// The task that stands for the whole command.
+/// The task of a child that executes the entire command.
 const WHOLE: &str = "whole";
 
-/// The executable, unless it is the current one, and all arguments.
+/// The executable (`None` for the current one) and arguments that start this command again.
 static COMMAND: OnceLock<(Option<OsString>, Vec<OsString>)> = OnceLock::new();
 
-/// Notes how this process was started. The first of the `arguments` is the program's name.
+/// Records how this process was started. The first of the `arguments` is the program name.
 pub(super) fn remember(launcher: Option<(OsString, Vec<OsString>)>, arguments: &[OsString]) {
     let (executable, leading) = launcher.unzip();
-    let all = leading.into_iter().flatten().chain(arguments.iter().skip(1).cloned());
-    COMMAND.get_or_init(|| (executable, all.collect()));
+    let child_arguments = leading.into_iter().flatten().chain(arguments.iter().skip(1).cloned());
+    COMMAND.get_or_init(|| (executable, child_arguments.collect()));
     #[cfg(target_os = "linux")]
     if task().is_some() {
         // A parent that is killed cannot forward the signal, so the kernel is asked to kill this child with it.
@@ -32,21 +32,21 @@ pub(super) fn remember(launcher: Option<(OsString, Vec<OsString>)>, arguments: &
     }
 }
 
-/// The task of this process, if it is a child process.
+/// Returns the task assigned to this process, or `None` if it is not a child process.
 #[allow(clippy::disallowed_methods, reason = "it selects a part of the command, and changes no result")]
 pub(super) fn task() -> Option<String> {
     std::env::var(TASK).ok()
 }
 
-/// A command that starts the executable of this process. On Linux it does so even after a rebuild has replaced the file.
+/// Returns a command that starts the current executable. On Linux this works even after a rebuild replaced the file.
 pub(super) fn this_executable() -> io::Result<Command> {
     let path = std::env::current_exe()?;
     // The path gives the process its name, and also works under an emulator.
     Ok(Command::new(if cfg!(target_os = "linux") && !path.exists() { "/proc/self/exe".into() } else { path }))
 }
 
-/// Runs a task in a child process, and forwards signals to the child.
-pub(super) fn run(task: &str, output: Stdio) -> io::Result<Output> {
+/// Runs `task` in a child process and waits for it, forwarding signals to the child.
+pub(super) fn run(task: &str, stdout: Stdio) -> io::Result<Output> {
     let (executable, arguments) = COMMAND.get().ok_or(io::ErrorKind::NotFound)?;
     let child = executable
         .as_ref()
@@ -54,16 +54,16 @@ pub(super) fn run(task: &str, output: Stdio) -> io::Result<Output> {
         .map_or_else(this_executable, Ok)?
         .args(arguments)
         .env(TASK, task)
-        .stdout(output)
+        .stdout(stdout)
         .spawn()?;
     stop::forward_signals_to(Some(child.id()));
-    let ended = child.wait_with_output();
+    let result = child.wait_with_output();
     stop::forward_signals_to(None);
-    ended
+    result
 }
 
 /// Runs the command in a child process if the address space is limited. A failed allocation then aborts the process
-/// without warning, so the parent stays to explain the abort. Returns `None` if this process should do the work itself.
+/// without warning, so the parent remains to explain the abort. Returns `None` if this process should do the work.
 pub(super) fn run_in_child_if_limited() -> Option<Result<u8, Stop>> {
     if memory::address_space().is_none() || task().is_some() {
         return None;
@@ -77,7 +77,7 @@ pub(super) fn run_in_child_if_limited() -> Option<Result<u8, Stop>> {
     Some(status.code().and_then(|code| u8::try_from(code).ok()).ok_or_else(|| termination_cause(status)))
 }
 
-/// Explains why a child process ended without an error message.
+/// Returns an error that explains why a child process terminated without reporting one.
 pub(super) fn termination_cause(status: ExitStatus) -> Stop {
     const SIGABRT: i32 = 6;
     const SIGKILL: i32 = 9;
@@ -85,7 +85,7 @@ pub(super) fn termination_cause(status: ExitStatus) -> Stop {
     let signal = std::os::unix::process::ExitStatusExt::signal(&status);
     #[cfg(not(unix))]
     let signal = None;
-    let (status, why) = match (signal, memory::address_space()) {
+    let (status, message) = match (signal, memory::address_space()) {
         _ if stop::is_requested() => (INTERRUPTED as u8, "interrupted".into()),
         (Some(SIGABRT), Some(bytes)) => {
             let limit = format!("stopped at the limit of {} MiB of memory that `ulimit` sets", bytes >> 20);
@@ -94,5 +94,5 @@ pub(super) fn termination_cause(status: ExitStatus) -> Stop {
         (Some(SIGKILL), _) => (BAD_INPUT, "killed by the system, perhaps for lack of memory or of CPU time".into()),
         _ => (FAILED, format!("its process ended unexpectedly ({status})")),
     };
-    Stop { status, why }
+    Stop { status, why: message }
 }

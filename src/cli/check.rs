@@ -1,4 +1,4 @@
-//! `check`: properties over many seeds with random faults, or over every small story.
+//! The `check` command: checks properties over many seeds with random faults, or over all small executions.
 
 use std::path::PathBuf;
 
@@ -9,22 +9,23 @@ use super::{CheckArguments, INTERRUPTED, NO_OUTPUT, VerdictFormat, load};
 use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
 use crate::{duration_ms, pluralize};
 
-/// The options of the exhaustive search.
+/// Options for the exhaustive search.
 #[derive(Debug, clap::Args)]
 pub(super) struct StoryArguments {
-    /// Try every small story on one key instead of random faults, and find the fewest faults that violate each property
+    /// Try every small execution on one key instead of random faults, and find the fewest faults that violate each
+    /// property
     #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "skip_sla"])]
     exhaustive: bool,
-    /// The most faults in a story, instead of 3
+    /// Maximum number of faults per execution [default: 3]
     #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(0..=16))]
     faults: Option<u32>,
-    /// The most stories for each setting, instead of 200000
+    /// Maximum number of executions per setting [default: 200000]
     #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(1..=10_000_000))]
     budget: Option<u32>,
-    /// The directory for violating stories, instead of results/stories
+    /// Output directory for counterexamples [default: results/stories]
     #[arg(short, long, value_name = "DIR", requires = "exhaustive")]
     out: Option<PathBuf>,
-    /// Write the stories that fail the check as regression tests, which extend the scenario
+    /// Write the counterexamples that fail the check as regression tests that extend the scenario
     #[arg(long, requires = "exhaustive")]
     test: bool,
 }
@@ -102,9 +103,9 @@ fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
 
 fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     let CheckArguments { ref files, format, details, quiet, .. } = *arguments;
-    Suite { command: "check", files, format, details, quiet }.run(|file, part| {
+    Suite { command: "check", files, format, details, quiet }.run(|file, task| {
         if arguments.stories.exhaustive {
-            let folder = part.take_folder(&Scenario::default_name(file));
+            let folder = task.take_folder(&Scenario::default_name(file));
             let scenario = opened(arguments, file)?;
             if scenario.is_beyond_stories()? {
                 return Ok(ScenarioReport::beyond_stories(file));
@@ -143,10 +144,10 @@ fn opened(arguments: &CheckArguments, file: &str) -> Result<Scenario, Stop> {
 
 fn checked_exhaustively(arguments: &CheckArguments, file: &str) -> Result<ExhaustiveCheck, Stop> {
     let StoryArguments { faults, budget, .. } = arguments.stories;
-    let usual = ExhaustiveOptions::default();
+    let defaults = ExhaustiveOptions::default();
     let options = ExhaustiveOptions {
-        faults: faults.unwrap_or(usual.faults),
-        budget: budget.map_or(usual.budget, u64::from),
+        faults: faults.unwrap_or(defaults.faults),
+        budget: budget.map_or(defaults.budget, u64::from),
         fail_fast: arguments.fail_fast.map(u64::from),
     };
     let display = if arguments.quiet { Display::Progress } else { Display::Counterexamples };
@@ -154,32 +155,33 @@ fn checked_exhaustively(arguments: &CheckArguments, file: &str) -> Result<Exhaus
     terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_until_stopped(&options))
 }
 
-/// Returns the paths of the stories. An error goes into the report, so that the verdict of a long search is not lost.
+/// Writes the counterexamples and returns their paths. An error is recorded in the report instead of returned, so that
+/// the verdict of a long search is not lost.
 fn write_stories(check: &mut ExhaustiveCheck, arguments: &StoryArguments, name_in_suite: Option<&str>) -> Vec<PathBuf> {
     let directory = arguments.out.clone().unwrap_or_else(|| "results/stories".into());
-    let written = if arguments.test {
-        // Tests lie side by side, where a pattern such as `scenarios/*.json` finds them.
+    let result = if arguments.test {
+        // Tests share one directory, so that a pattern such as `scenarios/*.json` finds them.
         check.write_tests(directory)
     } else if let Some(name) = name_in_suite {
-        // Stories replace earlier ones, and two scenarios may have one name.
+        // New counterexamples replace earlier ones, and two scenarios may have the same name.
         check.write_stories(directory.join(name))
     } else {
         check.write_stories(directory)
     };
-    written.unwrap_or_else(|error| {
+    result.unwrap_or_else(|error| {
         check.report.output_error = Some(format!("{error}; no story was written, --out names another directory"));
         Vec::new()
     })
 }
 
-/// Names the files that the `screen` does not, or says why there are none.
-fn say_what_was_written(check: &ExhaustiveCheck, paths: &[PathBuf], screen: &str, quiet: bool) {
+/// Prints the write error, if any, and each path that `printed_text` does not already mention.
+fn say_what_was_written(check: &ExhaustiveCheck, paths: &[PathBuf], printed_text: &str, quiet: bool) {
     if let Some(error) = &check.report.output_error {
         say(error);
     }
     for path in paths {
         let path = path.display().to_string();
-        if !quiet && !screen.contains(&path) {
+        if !quiet && !printed_text.contains(&path) {
             say(&format!("story in {path}"));
         }
     }

@@ -1,4 +1,4 @@
-//! `choose`: the settings that meet some bounds.
+//! The `choose` command: finds the cheapest settings that meet the given bounds.
 
 use std::path::Path;
 
@@ -12,14 +12,14 @@ use crate::{ChooseOptions, Destination, FolderKind, Seeds, is_same_path, parse};
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/choose")))]
 #[command(mut_arg("force", |arg| arg.help("Overwrite other results")))]
 pub(super) struct ChooseArguments {
-    /// Scenario file, name of an example, or directory of a finished sweep; `-` is standard input
+    /// Scenario file, example name, or directory of a finished sweep; `-` is standard input
     file: String,
     #[command(flatten)]
     bounds: Bounds,
-    /// Seeds that a setting needs to meet the bounds; the default is 80
+    /// Number of seeds a setting needs to meet the bounds [default: 80]
     #[arg(long, value_name = "SEEDS", value_parser = crate::parse::count)]
     budget: Option<u64>,
-    /// The seeds that a setting may get, instead of a budget: a count, or `first..last`
+    /// Seeds available to each setting, instead of a budget: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds, conflicts_with = "budget")]
     seeds: Option<Seeds>,
     #[command(flatten)]
@@ -35,7 +35,7 @@ pub(super) struct ChooseArguments {
     /// Print the settings to try and the estimated cost without running them
     #[arg(long, conflicts_with = "resume")]
     dry_run: bool,
-    /// Resume an interrupted choice
+    /// Resume an interrupted search
     #[arg(long, conflicts_with = "force")]
     resume: bool,
 }
@@ -62,15 +62,15 @@ fn choose_from_results(arguments: ChooseArguments) -> Result<u8, Stop> {
         return refuse(format!("{option} needs a scenario: `choose` simulates nothing for a directory of results"));
     }
     let ChooseArguments { file, bounds, jobs, results, format, details, .. } = arguments;
-    let stored = super::compare::open(Path::new(&file))?;
-    if let (Some(out), Some(source)) = (&results.out, stored.path())
+    let sweep_results = super::compare::open(Path::new(&file))?;
+    if let (Some(out), Some(source)) = (&results.out, sweep_results.path())
         && is_same_path(out, source)
     {
         return refuse(format!("--out: {} holds the sweep itself; name another directory", out.display()));
     }
 
     let options = ChooseOptions { require: bounds.require, rank_by: bounds.by, policies: load::policies().clone() };
-    let choice = stored.choose(&options)?;
+    let choice = sweep_results.choose(&options)?;
     if let Some(out) = &results.out {
         choice.save(Destination::new(out).existing(results.existing()))?;
     }
@@ -79,11 +79,12 @@ fn choose_from_results(arguments: ChooseArguments) -> Result<u8, Stop> {
     }
 
     let text = if details { choice.details(terminal_width()) } else { choice.text(terminal_width()) }?;
-    let next_step = stored.step_after_choice(&choice, &options, results.out.as_deref())?;
+    let next_step = sweep_results.step_after_choice(&choice, &options, results.out.as_deref())?;
     print_styled(&format!("{text}{next_step}\n"))?;
     Ok(choice.status().exit_code())
 }
 
+/// Returns the first option that was given but only applies when simulating.
 fn option_that_needs_runs(arguments: &ChooseArguments) -> Option<&'static str> {
     let options = [
         ("--set", !arguments.results.set.is_empty()),

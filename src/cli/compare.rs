@@ -1,4 +1,4 @@
-//! `compare`: whether new results are worse than old ones.
+//! The `compare` command: checks whether new results are worse than old ones.
 
 use std::path::{Path, PathBuf};
 
@@ -8,17 +8,17 @@ use crate::{CompareOptions, Pairing, Partners, ResultSet, Results, ScenarioRepor
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CompareArguments {
-    /// The directory of a run, a sweep, drills or a suite before the change
+    /// Result directory of a run, sweep, drills or suite before the change
     old: PathBuf,
-    /// The directory after the change
+    /// Result directory after the change
     new: PathBuf,
-    /// By how much one value must exceed the other to be worse or better; the default is 5%
+    /// Margin by which one value must exceed the other to count as worse or better [default: 5%]
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     tolerance: Option<f64>,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
     format: VerdictFormat,
-    /// Print all rows, and all commands that repeat a run
+    /// Print all rows and all commands to replay a run
     #[arg(long)]
     details: bool,
 }
@@ -26,12 +26,13 @@ pub(super) struct CompareArguments {
 /// Compares two stored results, or two suites.
 pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     let options = arguments.tolerance.map_or_else(CompareOptions::default, |tolerance| CompareOptions { tolerance });
-    let open = |path: &Path, other: &Path| Ok::<_, Stop>(ResultSet::open(directory(path)?, Some(other))?);
-    let old = open(&arguments.old, &arguments.new)?;
-    let mut new = open(&arguments.new, &arguments.old)?;
+    let open_set = |path: &Path, other: &Path| Ok::<_, Stop>(ResultSet::open(directory(path)?, Some(other))?);
+    let old = open_set(&arguments.old, &arguments.new)?;
+    let mut new = open_set(&arguments.new, &arguments.old)?;
     if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
-        let why = "has the results of one scenario and those of a suite; write the current ones to an empty directory";
-        return refuse(format!("{}: {why}", mixed.display()));
+        let reason =
+            "has the results of one scenario and those of a suite; write the current ones to an empty directory";
+        return refuse(format!("{}: {reason}", mixed.display()));
     }
     new.add_later_results()?;
     new.drop_outdated();
@@ -101,10 +102,11 @@ fn directory(path: &Path) -> Result<&Path, Stop> {
     Ok(path)
 }
 
-/// The results in a directory, or the only ones below it.
+/// Opens the results in or below a directory. Fails if there are several.
 pub(super) fn open(path: &Path) -> Result<Results, Stop> {
-    <[Results; 1]>::try_from(Results::open_all(directory(path)?)?).map(|[only]| only).or_else(|all| {
-        let names: Vec<_> = all.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
+    <[Results; 1]>::try_from(Results::open_all(directory(path)?)?).map(|[results]| results).or_else(|candidates| {
+        let names: Vec<_> =
+            candidates.iter().filter_map(Results::path).map(|path| path.display().to_string()).collect();
         refuse(format!("{}: holds several results; name one of {}", path.display(), names.join(", ")))
     })
 }

@@ -1,4 +1,4 @@
-//! `completions`: scripts with which a shell completes commands, options and the names that they take.
+//! The `completions` command: generates shell completion scripts for commands, options and their values.
 
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, ValueHint};
@@ -7,7 +7,7 @@ use clap_complete::Shell;
 use super::out::{Stop, print_data};
 use crate::{EventKind, FitOptions, Property, Scenario, field_paths, figure_names, metric_paths};
 
-/// Prints the script for a shell.
+/// Prints the completion script for `shell`.
 pub(super) fn print(shell: Shell, command: Command) -> Result<u8, Stop> {
     // The bash generator treats the hyphen in the name as a separator of subcommands, which breaks all completions.
     const PLAIN: &str = "dynamosim";
@@ -20,8 +20,8 @@ pub(super) fn print(shell: Shell, command: Command) -> Result<u8, Stop> {
     print_data(script.as_bytes())
 }
 
-/// Adds the values that can be completed. This is only for the script: most options accept others too, or refuse them
-/// with a better hint.
+/// Adds completion candidates to an argument. They are only for the script, not for parsing: most options accept other
+/// values too, or reject them with a better hint.
 fn with_values(argument: Arg) -> Arg {
     let values: Vec<String> = match argument.get_id().as_str() {
         // No space is appended to the completion, since a value follows directly.

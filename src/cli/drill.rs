@@ -1,4 +1,4 @@
-//! `drill`: the standard operations for a cluster, each through its recovery.
+//! The `drill` command: simulates standard operations and outages on a cluster, including the recovery from each.
 
 use std::path::{Path, PathBuf};
 
@@ -8,18 +8,19 @@ use crate::{Drills, Plan};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME-drills/sweep")))]
-// Drills replace the axes, and refuse the option with that reason.
+// Drills replace the axes, so `--axis` is hidden and only parsed to be rejected with that explanation.
 #[command(mut_arg("axis", |arg| arg.hide(true)))]
 pub(super) struct DrillArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file or example name; `-` is standard input
     file: String,
-    /// Only these drills, each as NAME or NAME=LENGTH
+    /// Run only these drills, each given as NAME or NAME=LENGTH
     #[arg(value_name = "DRILL")]
     names: Vec<String>,
-    /// A bound for every drill, like 'ops.success in during>=99%'; may be repeated, and replaces the scenario's expectations
+    /// Bound for every drill, like 'ops.success in during>=99%'; may be repeated, and replaces the scenario's
+    /// expectations
     #[arg(long, value_name = "BOUND")]
     require: Vec<String>,
-    /// Write the drills as a scenario for `sweep` or `choose`, and do not run them
+    /// Write the drills as a scenario for `sweep` or `choose` instead of running them
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "seeds", "jobs", "out", "format", "details", "resume"])]
     write: Option<PathBuf>,
     #[command(flatten)]
@@ -32,7 +33,7 @@ pub(super) struct DrillArguments {
     dry_run: bool,
 }
 
-/// Runs the drills for a scenario, or writes them.
+/// Runs the drills for a scenario, or writes them to a scenario file.
 pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
     let DrillArguments { file, names, require, write, common, resume, dry_run } = arguments;
     let scenario = require.iter().try_fold(common.scenario(file)?, |scenario, bound| scenario.require(bound))?;
@@ -43,23 +44,28 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
         if path.exists() && !common.results.force {
             return refuse(format!("{}: already exists; --force overwrites it", path.display()));
         }
-        let folder = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
-        let files_in = folder(Path::new(file)).filter(|from| Some(from) != folder(path).as_ref());
+        let parent_dir = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
+        let data_dir = parent_dir(Path::new(file)).filter(|source_dir| Some(source_dir) != parent_dir(path).as_ref());
         if !common.results.quiet {
-            for text in drills.omissions() {
-                say(&format!("note: {text}"));
+            for omission in drills.omissions() {
+                say(&format!("note: {omission}"));
             }
         }
-        return write_and_print_path(path, drills.json(files_in.as_deref())?);
+        return write_and_print_path(path, drills.json(data_dir.as_deref())?);
     }
     if !common.results.quiet && !resume && !dry_run {
         say_cost(&drills, &plan)?;
     }
-    let cost_of_drills = if *dry_run { Some(drills.cpu_seconds(&sweep::cpu_clock())?) } else { None };
+    let drill_cpu_seconds = if *dry_run { Some(drills.cpu_seconds(&sweep::cpu_clock())?) } else { None };
     sweep::simulate(
         plan,
         common,
-        &sweep::SweepOptions { resume: *resume, dry_run: *dry_run, cost_of_drills, ..sweep::SweepOptions::default() },
+        &sweep::SweepOptions {
+            resume: *resume,
+            dry_run: *dry_run,
+            cost_of_drills: drill_cpu_seconds,
+            ..sweep::SweepOptions::default()
+        },
     )
 }
 

@@ -1,4 +1,4 @@
-//! `example`: lists the scenarios that are part of the program, or writes one.
+//! The `example` command: lists the built-in scenarios, or writes one to a file.
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -8,12 +8,13 @@ use crate::Scenario;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ExampleArguments {
-    /// The example to write; without a name, lists the introductory examples
+    /// Example to write; if omitted, the introductory examples are listed
     name: Option<String>,
-    /// List all examples, by purpose
+    /// List all examples, grouped by purpose
     #[arg(long, conflicts_with = "name")]
     all: bool,
-    /// Output file, instead of NAME.json; `-` is standard output. Other files that the example needs are written beside it
+    /// Output file; `-` is standard output. Other files that the example needs are written next to it
+    /// [default: NAME.json]
     #[arg(short, long, value_name = "FILE", requires = "name")]
     out: Option<PathBuf>,
     /// Overwrite existing files
@@ -42,15 +43,15 @@ pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
     Ok(super::HELD)
 }
 
-fn list(all: bool) -> Result<u8, Stop> {
+fn list(show_all: bool) -> Result<u8, Stop> {
     let examples = Scenario::list_examples();
-    let group = |(purpose, names): (&str, Vec<&str>)| {
+    let format_group = |(purpose, names): (&str, Vec<&str>)| {
         let find = |name: &&str| examples.iter().find(|example| example.name == *name).cloned();
         format!("{purpose}:\n{}", super::list::lines(&names.iter().filter_map(find).collect::<Vec<_>>()))
     };
     let mut groups: Vec<String> =
-        Scenario::examples_by_purpose().take(if all { usize::MAX } else { 1 }).map(group).collect();
-    if !all {
+        Scenario::examples_by_purpose().take(if show_all { usize::MAX } else { 1 }).map(format_group).collect();
+    if !show_all {
         groups.push(format!("`dynamo-sim example --all` lists all {}, by purpose.\n", examples.len()));
     }
     print_data(groups.join("\n").as_bytes())

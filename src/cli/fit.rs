@@ -1,4 +1,4 @@
-//! `fit`: adjusts delays of a scenario to measured latencies, and compares the two.
+//! The `fit` command: fits a scenario's delays to measured latencies, and compares the two.
 
 use std::path::{Path, PathBuf};
 
@@ -10,40 +10,40 @@ use super::out::{Stop, print_data, print_styled, say, terminal_width};
 use super::{HELD, assignment, count, load};
 use crate::{FitOptions, Measurements, Seeds, parse};
 
-/// The output formats.
+/// The output format of `fit`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum FitFormat {
     /// Human-readable text
     Text,
     /// One JSON object
     Json,
-    /// A row for each measured quantile
+    /// One row per measured quantile
     Csv,
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FitArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file or example name; `-` is standard input
     file: String,
-    /// Latencies of whole requests: nodetool proxyhistograms, output of a load generator, or a table; may be repeated
+    /// End-to-end request latencies: nodetool proxyhistograms, load generator output, or a table; may be repeated
     #[arg(long, required = true, value_name = "[LABEL=]FILE", value_hint = clap::ValueHint::FilePath)]
     measured: Vec<String>,
-    /// Delays to adjust: network, storage, or paths. Without any, the scenario is only compared
+    /// Delays to fit: network, storage, or field paths. If omitted, the scenario is only compared
     #[arg(long, value_name = "DELAY", value_delimiter = ',')]
     free: Vec<String>,
-    /// File of the fitted scenario, instead of NAME-fitted.json
+    /// Output file for the fitted scenario [default: NAME-fitted.json]
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// SVG or PNG file of the figure, instead of an SVG file beside the fitted scenario
+    /// SVG or PNG file for the figure [default: an SVG file next to the fitted scenario]
     #[arg(long = "figure", value_name = "FILE")]
     image: Option<PathBuf>,
-    /// Simulated requests of each measured series in an evaluation
+    /// Number of requests to simulate per measured series in each evaluation
     #[arg(long, value_name = "N", default_value_t = FitOptions::default().samples, value_parser = count::<u32>(0..=u32::MAX.into()))]
     samples: u32,
-    /// Stop after this many evaluations, with the best fit so far
+    /// Stop after this many evaluations and keep the best fit so far
     #[arg(long, value_name = "N", default_value_t = FitOptions::default().budget, value_parser = count::<u32>(1..=u32::MAX.into()))]
     budget: u32,
-    /// Seed of the simulations, instead of that of the scenario
+    /// Simulation seed [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     #[command(flatten)]
@@ -59,21 +59,21 @@ pub(super) struct FitArguments {
     force: bool,
 }
 
-/// Fits, writes the scenario and the figure, and prints the comparison.
+/// Fits the delays, writes the fitted scenario and the figure, and prints the comparison.
 pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
     let scenario = load::open(&arguments.file, &arguments.set, arguments.seed.map(|seed| Seeds::Range(seed, seed)))?;
-    let mut measured = Measurements::default();
+    let mut measurements = Measurements::default();
     for argument in &arguments.measured {
         let (label, file) = match argument.split_once('=') {
             Some(labelled) if !Path::new(argument).exists() => labelled,
             _ => ("", argument.as_str()),
         };
-        measured = measured.with(label, &load::input(file)?)?;
+        measurements = measurements.with(label, &load::input(file)?)?;
     }
     let options = FitOptions { free: arguments.free.clone(), samples: arguments.samples, budget: arguments.budget };
     let paths = (arguments.out.as_deref(), arguments.image.as_deref());
     let (calibration, files) = Terminal::new(arguments.jobs.count, Display::Progress)
-        .with(scenario, |scenario| scenario.fit_into(&measured, &options, paths, arguments.force))?;
+        .with(scenario, |scenario| scenario.fit_into(&measurements, &options, paths, arguments.force))?;
     super::stop::listen(false);
     match arguments.format {
         FitFormat::Text => print_styled(&format!("{}\n", calibration.text(terminal_width())))?,

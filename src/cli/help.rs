@@ -1,4 +1,4 @@
-//! What `--help` says beyond the arguments: the commands in groups, and examples.
+//! The parts of `--help` that clap does not generate: command groups and usage examples.
 
 use std::fmt::Write;
 
@@ -13,7 +13,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Other", &["completions", "help"]),
 ];
 
-/// The three uses, with which the help begins.
+/// Examples of the three main use cases, shown at the top of the help.
 const USES: &str = "  dynamo-sim run tour                     simulate a scenario
   dynamo-sim check mine.json --seeds 100  test it under random faults
   dynamo-sim sweep curves                 try all N, R and W …
@@ -116,14 +116,14 @@ To load them in each new shell, add this line:
 /// Returns `command` with a help text that lists its subcommands in groups.
 pub(super) fn grouped(command: clap::Command) -> clap::Command {
     let header = *command.get_styles().get_header();
-    let name = *command.get_styles().get_literal();
+    let literal = *command.get_styles().get_literal();
     let mut text = format!("{{about-with-newline}}\n{USES}\n\n{{usage-heading}} {{usage}}\n");
     for (group, members) in GROUPS {
         let _ = writeln!(text, "\n{header}{group}:{header:#}");
         for member in *members {
             let about = command.find_subcommand(member).and_then(clap::Command::get_about);
             let about = about.map_or("Print this message, or the help of a command".into(), ToString::to_string);
-            let _ = writeln!(text, "  {name}{member:11}{name:#}  {about}");
+            let _ = writeln!(text, "  {literal}{member:11}{literal:#}  {about}");
         }
     }
     let _ = write!(text, "\n{header}Options:{header:#}\n{{options}}");
@@ -141,13 +141,13 @@ mod tests {
     #[test]
     fn each_command_is_in_one_group_and_has_one_line() {
         let command = Arguments::command();
-        let mut known: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).chain(["help"]).collect();
-        let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, members)| members.iter().copied()).collect();
-        known.sort_unstable();
-        grouped.sort_unstable();
-        assert_eq!(grouped, known);
+        let mut declared: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).chain(["help"]).collect();
+        let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, members)| members.iter().copied()).collect();
+        declared.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, declared);
         let help = super::grouped(command).render_help().to_string();
-        let long: Vec<&str> = help.lines().filter(|line| line.chars().count() > 100).collect();
-        assert!(long.is_empty(), "{long:#?}");
+        let long_lines: Vec<&str> = help.lines().filter(|line| line.chars().count() > 100).collect();
+        assert!(long_lines.is_empty(), "{long_lines:#?}");
     }
 }

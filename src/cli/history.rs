@@ -1,4 +1,4 @@
-//! `history`: verdicts on recorded histories, or the same histories in another format.
+//! The `history` command: checks recorded histories for linearizability, or converts them to another format.
 
 use clap::ValueEnum;
 use serde_json::Value as Json;
@@ -7,33 +7,34 @@ use super::out::{Stop, print_data, refuse, say};
 use super::{BAD_INPUT, BROKEN, HELD, NOT_JUDGED};
 use crate::{History, HistoryFormat, HistoryOptions};
 
-/// The format of a file.
+/// The format of an input file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum InputFormat {
-    /// A log: the lines of Porcupine's etcd corpus, or Jepsen's jepsen.log
+    /// Log lines, as in Porcupine's etcd corpus or Jepsen's jepsen.log
     Etcd,
-    /// Maps, as Jepsen, Knossos and Porcupine's key-value corpus have them, also as JSON, or the rows of Jepsen's history.txt
+    /// Maps as used by Jepsen, Knossos and Porcupine's key-value corpus, also as JSON, or the rows of Jepsen's
+    /// history.txt
     #[value(aliases = ["jepsen", "knossos", "porcupine"])]
     Edn,
-    /// The format of this program: one JSON object per line
+    /// This program's format: one JSON object per line
     Jsonl,
 }
 
-/// The formats for conversion.
+/// The format that `--to` converts a history to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Target {
-    /// The format of this program
+    /// This program's format
     Jsonl,
     /// Maps for Jepsen's tools
     Edn,
 }
 
-/// How verdicts are printed.
+/// The output format of verdicts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum OutputFormat {
-    /// For people
+    /// Human-readable text
     Text,
-    /// For programs
+    /// Machine-readable JSON
     Json,
 }
 
@@ -42,35 +43,35 @@ pub(super) struct HistoryArguments {
     /// History files; `-` is standard input
     #[arg(required = true)]
     files: Vec<String>,
-    /// The format of the files, instead of automatic detection
+    /// Input format [default: detected automatically]
     #[arg(long = "as", value_enum, value_name = "FORMAT")]
     written: Option<InputFormat>,
-    /// Print the history in another format, instead of a verdict
+    /// Convert the history to this format instead of checking it
     #[arg(long, value_enum, conflicts_with_all = ["budget", "format"])]
     to: Option<Target>,
-    /// States that the search may visit for each key before it gives up
+    /// Maximum number of states to search per key before giving up
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=1 << 30))]
     budget: u64,
-    /// The initial value of registers, instead of none; `any` lets each have its own
+    /// Initial value of registers; `any` allows a different one for each [default: none]
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     initial: Option<String>,
-    /// The output format
+    /// Format of standard output
     #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
     format: OutputFormat,
 }
 
-/// Judges histories, or turns one into another format.
+/// Checks histories, or converts one to another format.
 pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
     if arguments.to.is_some() && arguments.files.len() > 1 {
         return refuse("--to converts one file at a time");
     }
     let mut statuses = Vec::new();
-    let mut judged = Vec::new();
+    let mut verdicts = Vec::new();
     for file in &arguments.files {
         let history = match load(file, arguments.written) {
             Ok(history) => history,
-            Err(stop) => {
-                statuses.push(stop.say());
+            Err(error) => {
+                statuses.push(error.say());
                 continue;
             }
         };
@@ -90,19 +91,19 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
         }
         statuses.push(check.status().exit_code());
         match arguments.format {
-            OutputFormat::Json => judged.push(check.json()),
+            OutputFormat::Json => verdicts.push(check.json()),
             OutputFormat::Text => _ = print_data(check.text().as_bytes())?,
         }
     }
     if arguments.format == OutputFormat::Json {
-        print_data(format!("{:#}\n", Json::Array(judged)).as_bytes())?;
+        print_data(format!("{:#}\n", Json::Array(verdicts)).as_bytes())?;
     }
-    // An unreadable file takes precedence over a violation, and that over an undecided history.
+    // An unreadable file takes precedence over a violation, and a violation over an inconclusive history.
     Ok([BAD_INPUT, BROKEN, NOT_JUDGED].into_iter().find(|status| statuses.contains(status)).unwrap_or(HELD))
 }
 
-fn load(file: &str, written: Option<InputFormat>) -> Result<History, Stop> {
-    let format = written.map(|written| match written {
+fn load(file: &str, input_format: Option<InputFormat>) -> Result<History, Stop> {
+    let format = input_format.map(|input_format| match input_format {
         InputFormat::Etcd => HistoryFormat::Etcd,
         InputFormat::Edn => HistoryFormat::Edn,
         InputFormat::Jsonl => HistoryFormat::Jsonl,
@@ -145,9 +146,9 @@ mod tests {
     #[test]
     fn the_text_names_the_operation_that_cannot_be_linearized() {
         let text = LOG.replace("read, :value 1", "read, :value 2");
-        let shown = History::from_bytes("h", text.into(), None).expect("it is a history").check().text();
+        let report = History::from_bytes("h", text.into(), None).expect("it is a history").check().text();
         assert_eq!(
-            shown,
+            report,
             "h: register, 2 operations on 1 key\n  not linearizable, not regular\n    \
              cannot be ordered: line 3, returned in line 4: process 0 read 2\n    \
              related:           line 1, returned in line 2: process 0 wrote 1\n"

@@ -1,4 +1,4 @@
-//! The command line's `Host`, which turns the progress of simulations into readings for the progress line.
+//! The command line's `Host`, which connects simulations to signal handling, panic handling and the progress line.
 
 #![expect(clippy::disallowed_types, reason = "a host is shared between threads")]
 
@@ -23,6 +23,7 @@ pub(super) enum Display {
     Counterexamples,
 }
 
+/// A `Host` that reports progress on the terminal, and stops the work after a signal or an output error.
 pub(super) struct Terminal {
     threads: Threads,
     display: Display,
@@ -31,7 +32,7 @@ pub(super) struct Terminal {
     output_error: OnceLock<Stop>,
 }
 
-/// The progress of many runs. Unfinished runs count fractionally, since each may take hours.
+/// The combined progress of many runs. Unfinished runs count fractionally, since each may take hours.
 #[derive(Default)]
 struct Runs {
     text: String,
@@ -44,6 +45,7 @@ struct Runs {
 }
 
 impl Runs {
+    /// Records that `done` of `total` runs have finished.
     fn count(&mut self, done: u64, total: u64, text: String) -> Reading {
         self.done = done as f64;
         self.total = total as f64;
@@ -52,26 +54,28 @@ impl Runs {
         self.reading()
     }
 
-    fn advance(&mut self, share: f64) -> Option<Reading> {
-        let worked = self.worked.as_mut()?;
+    /// Records the completed fraction of the current thread's run. Returns `None` unless runs are being counted.
+    fn advance(&mut self, fraction: f64) -> Option<Reading> {
+        let work_done = self.worked.as_mut()?;
         let thread = std::thread::current().id();
         // Each batch has new threads, so this thread may not have an entry yet.
-        let known = self.shares.iter().rposition(|(worker, _)| *worker == thread).map(|at| self.shares.remove(at).1);
-        *worked += share - known.filter(|&before| before <= share).unwrap_or(0.0);
+        let previous =
+            self.shares.iter().rposition(|(worker, _)| *worker == thread).map(|index| self.shares.remove(index).1);
+        *work_done += fraction - previous.filter(|&before| before <= fraction).unwrap_or(0.0);
         self.shares.drain(..self.shares.len().saturating_sub(1024));
-        self.shares.push((thread, share));
+        self.shares.push((thread, fraction));
         Some(self.reading())
     }
 
     fn reading(&self) -> Reading {
-        let share = self.done.max(self.worked.unwrap_or(0.0)) / self.total.max(1.0);
-        Reading { phase: "runs", text: self.text.clone(), share, may_end_early: false }
+        let fraction = self.done.max(self.worked.unwrap_or(0.0)) / self.total.max(1.0);
+        Reading { phase: "runs", text: self.text.clone(), share: fraction, may_end_early: false }
     }
 }
 
 impl Terminal {
     pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
-        // More threads would wait for the interpreter's lock.
+        // With interpreted policies, more threads would only wait for the interpreter's lock.
         let threads = Threads(if super::load::are_policies_interpreted() { 1 } else { jobs.map_or(0, usize::from) });
         Arc::new(Terminal { threads, display, runs: Mutex::default(), output_error: OnceLock::new() })
     }
@@ -87,29 +91,29 @@ impl Terminal {
 
     /// Returns the result of the work, or the output error if writing has failed.
     pub fn end<T>(&self, result: Result<T, crate::Error>) -> Result<T, Stop> {
-        self.output_error.get().map_or(Ok(()), |stop| Err(stop.clone()))?;
+        self.output_error.get().map_or(Ok(()), |error| Err(error.clone()))?;
         Ok(result?)
     }
 
-    /// Converts a progress report into the next reading of the progress line.
+    /// Converts a progress report into the next state of the progress line.
     fn reading(&self, progress: Progress<'_>) -> Option<Reading> {
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_run = |phase, share: f64| Reading {
+        let run_state = |phase, fraction: f64| Reading {
             phase,
-            text: format!("{phase}: {:.0}%", (100.0 * share).floor()),
-            share,
+            text: format!("{phase}: {:.0}%", (100.0 * fraction).floor()),
+            share: fraction,
             may_end_early: false,
         };
-        let of_budget = |text, used: u64, budget: u64| Reading {
+        let search_state = |text, used: u64, budget: u64| Reading {
             phase: "search",
             text,
             share: used as f64 / budget.max(1) as f64,
             may_end_early: true,
         };
         match progress {
-            Progress::Time(share) if self.display == Display::Time => Some(of_run("simulating", share)),
-            Progress::Settling(share) if self.display == Display::Time => Some(of_run("settling", share)),
-            Progress::Time(share) => runs.advance(share),
+            Progress::Time(fraction) if self.display == Display::Time => Some(run_state("simulating", fraction)),
+            Progress::Settling(fraction) if self.display == Display::Time => Some(run_state("settling", fraction)),
+            Progress::Time(fraction) => runs.advance(fraction),
             Progress::Settling(_) => runs.advance(1.0),
             Progress::Runs { done, total, expected } => {
                 let about = if expected > total { "about " } else { "" };
@@ -121,23 +125,23 @@ impl Terminal {
             Progress::Experiments { done, budget } => {
                 // The runs that look for causes must not count towards the progress of the seeds.
                 runs.worked = None;
-                Some(of_budget(format!("looking for causes, {done} runs"), done, budget))
+                Some(search_state(format!("looking for causes, {done} runs"), done, budget))
             }
             Progress::Stories { setting, settings, faults, done, budget } => {
-                let which =
+                let prefix =
                     if settings > 1 { format!("setting {} of {settings}, ", setting + 1) } else { String::new() };
-                let text = format!("{which}{done} stories, now those with {}", crate::pluralize(faults, "fault"));
-                Some(of_budget(text, setting as u64 * budget + done, (settings as u64).saturating_mul(budget)))
+                let text = format!("{prefix}{done} stories, now those with {}", crate::pluralize(faults, "fault"));
+                Some(search_state(text, setting as u64 * budget + done, (settings as u64).saturating_mul(budget)))
             }
             Progress::Fitting { rounds, runs, runs_max, error } => {
                 let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
-                Some(of_budget(format!("round {}, {runs} runs{error}", rounds + 1), runs, runs_max))
+                Some(search_state(format!("round {}, {runs} runs{error}", rounds + 1), runs, runs_max))
             }
             Progress::Episodes { setting, settings, done, budget } => {
                 let text = format!("setting {} of {settings}, {done} episodes", setting + 1);
-                Some(of_budget(text, setting as u64 * budget + done, settings as u64 * budget))
+                Some(search_state(text, setting as u64 * budget + done, settings as u64 * budget))
             }
-            Progress::Shrinking { runs, budget, operations, faults } => Some(of_budget(
+            Progress::Shrinking { runs, budget, operations, faults } => Some(search_state(
                 format!("{runs} runs, down to {operations} operations and {faults} faults"),
                 runs,
                 budget,
@@ -170,8 +174,8 @@ impl Host for Terminal {
             | Progress::Seeds { done: 0, .. }
             | Progress::Stories { done: 0, .. } => stop::listen(true),
             Progress::Seeds { lines: Some(lines), .. } if self.display == Display::FailingSeeds => {
-                if let Err(stop) = print_data(lines.as_bytes()) {
-                    self.output_error.get_or_init(|| stop);
+                if let Err(error) = print_data(lines.as_bytes()) {
+                    self.output_error.get_or_init(|| error);
                 }
             }
             _ => {}

@@ -1,4 +1,4 @@
-//! `import`: writes a scenario from the files of a Cassandra or ScyllaDB cluster.
+//! The `import` command: generates a scenario from the files of a Cassandra or ScyllaDB cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,16 +7,17 @@ use super::out::{Stop, print_data, print_styled, say, terminal_width};
 use super::{HELD, assignment, count, load};
 use crate::{Import, ImportOptions, InputFile, Scenario, parse};
 
-/// The consistency levels for shell completion. The scenario validates a level, and accepts more forms.
+/// The consistency levels offered by shell completion. Levels are validated by the scenario, which accepts more forms.
 pub(super) const LEVELS: [&str; 9] =
     ["one", "two", "three", "quorum", "all", "local_one", "local_quorum", "each_quorum", "any"];
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ImportArguments {
-    /// cassandra.yaml, CQL, a Kubernetes manifest, a YCSB workload, or output of nodetool status, ring, tablehistograms and proxyhistograms; `-` is standard input
+    /// cassandra.yaml, CQL, a Kubernetes manifest, a YCSB workload, or output of nodetool status, ring, tablehistograms
+    /// and proxyhistograms; `-` is standard input
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     files: Vec<String>,
-    /// File of the scenario; `-` is standard output
+    /// Output scenario file; `-` is standard output
     #[arg(short, long, value_name = "FILE", default_value = "cluster.json")]
     out: PathBuf,
     /// Overwrite an existing file
@@ -31,37 +32,37 @@ struct Options {
     /// cassandra (4.1), cassandra-5.0 or scylladb
     #[arg(long, value_name = "STORE")]
     store: Option<String>,
-    /// The keyspace, if there are several
+    /// Keyspace to import, if there are several
     #[arg(long, value_name = "NAME")]
     keyspace: Option<String>,
-    /// The table, if there are several
+    /// Table to import, if there are several
     #[arg(long, value_name = "NAME")]
     table: Option<String>,
-    /// Nodes of each data centre, if no output of nodetool status or ring is given
+    /// Nodes per data centre, if no output of nodetool status or ring is given
     #[arg(long = "nodes", value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     node_count: Option<u32>,
-    /// Replication factor of each data centre, instead of that of the files
+    /// Replication factor per data centre, overriding the one in the files
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u8::MAX.into()))]
     copies: Option<u32>,
-    /// Consistency level, instead of the assumed one
+    /// Consistency level, overriding the assumed one
     #[arg(long, value_name = "LEVEL")]
     level: Option<String>,
-    /// Level of writes, if it differs
+    /// Consistency level for writes, if it differs
     #[arg(long, value_name = "LEVEL")]
     write_level: Option<String>,
-    /// Requests of all clients, instead of 1000/s
+    /// Total request rate of all clients [default: 1000/s]
     #[arg(long, value_name = "RATE")]
     rate: Option<String>,
-    /// Fraction of requests that are reads, instead of 0.5
+    /// Fraction of requests that are reads [default: 0.5]
     #[arg(long, value_name = "FRACTION", value_parser = parse::number)]
     reads: Option<f64>,
-    /// Size of a written value, instead of 1kB
+    /// Size of a written value [default: 1kB]
     #[arg(long, value_name = "SIZE")]
     value_size: Option<String>,
-    /// Round trip within a data centre, instead of 500us
+    /// Round-trip time within a data centre [default: 500us]
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     round_trip: Option<Duration>,
-    /// Round trip between data centres, instead of 60ms
+    /// Round-trip time between data centres [default: 60ms]
     #[arg(long, value_name = "DURATION", value_parser = parse::duration)]
     remote_round_trip: Option<Duration>,
     /// Set any other field of the scenario; may be repeated
@@ -69,7 +70,7 @@ struct Options {
     set: Vec<(String, String)>,
 }
 
-/// Writes the scenario, and prints the report of the import and the next command.
+/// Writes the scenario, and prints the import report and a suggested next command.
 pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
     let ImportArguments { files, out, force, options } = arguments;
     let Options {

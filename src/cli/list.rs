@@ -1,11 +1,11 @@
-//! `list`: the available scenarios or metrics, with one line about each.
+//! The `list` command: prints the available scenarios, metrics or coverage points with one-line descriptions.
 
 use std::path::Path;
 
 use super::out::{Stop, print_data};
 use crate::{Listing, Scenario};
 
-/// Prints a line for each scenario of a directory: by default `scenarios`, or the examples if that does not exist.
+/// Lists the scenarios in `directory`. It defaults to `scenarios`, or to the examples if that does not exist.
 pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
     match directory.or(Some("scenarios").filter(|default| Path::new(default).is_dir())) {
         Some(directory) => print(&Scenario::list_with(directory, super::load::policies())?),
@@ -26,14 +26,15 @@ pub(super) fn metrics() -> Result<u8, Stop> {
     print_data(sections.join("\n").as_bytes())
 }
 
-/// Prints names, each with a line about it.
+/// Prints one line per listing.
 pub(super) fn print(listings: &[Listing]) -> Result<u8, Stop> {
     print_data(lines(listings).as_bytes())
 }
 
 /// Formats the listings as aligned lines of name and description.
-pub(super) fn lines(lines: &[Listing]) -> String {
-    let width = lines.iter().map(|line| line.name.chars().count()).max().unwrap_or(0);
-    let line = |Listing { name, about }: &Listing| format!("{name:width$}  {about}").trim_end().to_string() + "\n";
-    lines.iter().map(line).collect()
+pub(super) fn lines(listings: &[Listing]) -> String {
+    let width = listings.iter().map(|listing| listing.name.chars().count()).max().unwrap_or(0);
+    let format_line =
+        |Listing { name, about }: &Listing| format!("{name:width$}  {about}").trim_end().to_string() + "\n";
+    listings.iter().map(format_line).collect()
 }

@@ -1,4 +1,4 @@
-//! Opens the scenario that an argument names.
+//! Opens the scenarios and input files named by arguments, and holds the process-wide policies and memory limit.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use super::out::{Stop, say};
 use crate::{InputFile, Policies, Results, Scenario, Seeds};
 
-/// The memory limit of `--max-memory`, in bytes.
+/// The memory limit per run, in bytes, as set by `--max-memory` or its default.
 static MEMORY_LIMIT: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// The policies of a user's program.
+/// The policies registered by a user's program.
 #[expect(clippy::disallowed_types, reason = "they are a property of the process")]
 static POLICIES: std::sync::OnceLock<Policies> = std::sync::OnceLock::new();
 
-/// Sets the policies that scenarios may name.
+/// Registers the policies that scenarios may refer to.
 pub(super) fn register(policies: Policies) {
     POLICIES.get_or_init(|| policies);
 }
@@ -21,7 +21,7 @@ pub(super) fn register(policies: Policies) {
 /// Whether the policies come from `--policies`, and thus run in an interpreter.
 static INTERPRETED: AtomicBool = AtomicBool::new(false);
 
-/// Sets policies that an interpreter runs.
+/// Registers policies that run in an interpreter.
 pub(super) fn register_interpreted(policies: Policies) {
     INTERPRETED.store(true, Ordering::Relaxed);
     register(policies);
@@ -35,36 +35,36 @@ pub(super) fn policies() -> &'static Policies {
     POLICIES.get_or_init(Policies::default)
 }
 
-/// Sets the memory limit of a run.
+/// Sets the memory limit per run.
 pub(super) fn set_memory_limit(bytes: u64) {
     MEMORY_LIMIT.store(bytes, Ordering::Relaxed);
 }
 
-/// The memory limit of a run.
+/// Returns the memory limit per run, in bytes.
 pub(super) fn memory_limit() -> u64 {
     MEMORY_LIMIT.load(Ordering::Relaxed)
 }
 
 /// Opens a file, an example or standard input as a scenario, and applies overrides and seeds.
-pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, Stop> {
-    let namesake = format!("{file}.json");
-    if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&namesake).is_file() {
-        say(&format!("{file}: note: this is the example; your file is {namesake}"));
+pub(super) fn open(file: &str, overrides: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, Stop> {
+    let local_file = format!("{file}.json");
+    if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&local_file).is_file() {
+        say(&format!("{file}: note: this is the example; your file is {local_file}"));
     }
     let scenario = if file == "-" { Scenario::from_reader(standard_input()) } else { Scenario::open(file) }?;
     Ok(seeds
         .into_iter()
         .fold(scenario.policies(policies()), Scenario::seeds)
-        .overrides(set.to_vec())
+        .overrides(overrides.to_vec())
         .max_memory(memory_limit()))
 }
 
-/// The scenario of the results in a directory; `None` if the argument is a file or an example.
+/// Returns the scenario stored in a result directory, or `None` if the argument names a file or an example.
 pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
     is_of_results(argument).then(|| scenario_of(&super::compare::open(Path::new(argument))?)).transpose()
 }
 
-/// Whether an argument names a directory of results, and not a file or an example.
+/// Returns whether an argument names a result directory rather than a file or an example.
 pub(super) fn is_of_results(argument: &str) -> bool {
     let path = Path::new(argument);
     argument != "-" && path.is_dir() && (Scenario::example(argument).is_err() || crate::has_results_nearby(path))
@@ -92,7 +92,7 @@ pub(super) fn standard_input() -> std::io::StdinLock<'static> {
     std::io::stdin().lock()
 }
 
-/// A file of `import` or `fit`, or standard input.
+/// Reads an input file of `import` or `fit`. `-` is standard input.
 pub(super) fn input(file: &str) -> Result<InputFile, Stop> {
     Ok(if file == "-" { InputFile::from_reader(standard_input()) } else { InputFile::load(file) }?)
 }

@@ -1,5 +1,5 @@
-//! Enforces `--max-memory`, or else the container's memory limit, while runs go on. No estimate can foresee the backlog
-//! of an overloaded cluster.
+//! Enforces `--max-memory`, or else the container's memory limit, during simulation. An estimate made in advance cannot
+//! predict the backlog of an overloaded cluster.
 
 #![expect(clippy::disallowed_types, reason = "memory is the process's, and runs go on side by side")]
 
@@ -21,9 +21,9 @@ static PEAK_CONCURRENT_RUNS: AtomicU64 = AtomicU64::new(1);
 
 /// Counts `work` as a run in progress. A nested call on the same thread counts as the same run.
 pub(super) fn count_as_run<T>(work: impl FnOnce() -> T) -> T {
-    let busy = || BUSY_THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    let lock_busy_threads = || BUSY_THREADS.lock().unwrap_or_else(PoisonError::into_inner);
     let thread = current().id();
-    let mut threads = busy();
+    let mut threads = lock_busy_threads();
     let is_new = !threads.contains(&thread);
     if is_new {
         threads.push(thread);
@@ -32,28 +32,28 @@ pub(super) fn count_as_run<T>(work: impl FnOnce() -> T) -> T {
     drop(threads);
     let result = work();
     if is_new {
-        busy().retain(|other| *other != thread);
+        lock_busy_threads().retain(|other| *other != thread);
     }
     result
 }
 
-/// What limits the memory, in bytes.
+/// A memory limit in bytes, and its source.
 #[derive(Clone, Copy)]
 pub(super) enum Limit {
     /// `--max-memory`, for each run in progress.
     Given(u64),
-    /// The limit of the control group, for the whole process.
+    /// The cgroup's limit, for the whole process.
     Container(u64),
     Unknown,
 }
 
 impl Limit {
-    pub fn new(given: Option<u64>) -> Limit {
+    pub fn new(max_memory: Option<u64>) -> Limit {
         let container = || container_limit(&|path| std::fs::read_to_string(path).ok()).map(Limit::Container);
-        given.map(Limit::Given).or_else(container).unwrap_or(Limit::Unknown)
+        max_memory.map(Limit::Given).or_else(container).unwrap_or(Limit::Unknown)
     }
 
-    /// The limit on a run's estimated memory, above which the run is refused.
+    /// Returns the limit on a run's estimated memory, above which the run is rejected.
     pub fn per_run(self) -> u64 {
         let default = address_space().map_or(DEFAULT, |bytes| bytes.min(DEFAULT));
         match self {
@@ -63,7 +63,7 @@ impl Limit {
         }
     }
 
-    /// An error if the program has outgrown the limit.
+    /// Returns an error if the process's peak memory use has exceeded the limit.
     pub fn check(self) -> Result<(), Stop> {
         let (allowed, limit, advice) = match self {
             Limit::Given(bytes) => (
@@ -86,15 +86,15 @@ impl Limit {
     }
 }
 
-/// The message of a program that has run out of memory.
-pub(super) fn out_of_memory_message(what: &str, advice: &str) -> String {
+/// Formats an out-of-memory message, with advice on making the run smaller.
+pub(super) fn out_of_memory_message(summary: &str, advice: &str) -> String {
     format!(
-        "{what}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` names its largest part. Hints \
+        "{summary}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` names its largest part. Hints \
          for a node that is down, the requests of an overloaded cluster, sets and siblings also grow with its length"
     )
 }
 
-/// The lower of the limits that `ulimit -v` and `ulimit -d` set on Linux, in bytes.
+/// Returns the lower of the limits set by `ulimit -v` and `ulimit -d`, in bytes. Linux only.
 pub(super) fn address_space() -> Option<u64> {
     #[cfg(target_os = "linux")]
     {
@@ -105,18 +105,18 @@ pub(super) fn address_space() -> Option<u64> {
     None
 }
 
-/// A field of what Linux says about this process.
+/// Reads a field of Linux's `/proc/self/status`.
 pub(super) fn process_status(field: &str) -> Option<String> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     status.lines().find_map(|line| Some(line.strip_prefix(field)?.strip_prefix(':')?.trim().into()))
 }
 
-/// The peak memory use of the process, in bytes.
+/// Returns the peak resident memory of the process, in bytes.
 fn peak() -> Option<u64> {
     Some(process_status("VmHWM")?.strip_suffix("kB")?.trim().parse::<u64>().ok()? << 10)
 }
 
-/// The lowest limit of the process's control group and of those above it, in version 1 or 2 of Linux's cgroups.
+/// Returns the lowest memory limit of the process's cgroup and its ancestors. Supports cgroups v1 and v2.
 fn container_limit(read: &dyn Fn(&Path) -> Option<String>) -> Option<u64> {
     let groups = read(Path::new("/proc/self/cgroup"))?;
     let limits = groups.lines().filter_map(|line| {
@@ -153,10 +153,10 @@ mod tests {
         let job = [("/proc/self/cgroup", "0::/jobs/7\n"), ("/sys/fs/cgroup/jobs/7/memory.max", "max\n")];
         assert_eq!(limit(&job), None);
         assert_eq!(limit(&[job[0], job[1], ("/sys/fs/cgroup/jobs/memory.max", "536870912\n")]), Some(512 << 20));
-        let (old, root) =
+        let (cgroup_v1, root) =
             (("/proc/self/cgroup", "5:cpu:/\n4:memory:/docker/1f\n"), "/sys/fs/cgroup/memory/memory.limit_in_bytes");
-        assert_eq!(limit(&[old, (root, "1073741824\n")]), Some(1 << 30));
-        assert_eq!(limit(&[old, (root, "9223372036854771712\n")]), None);
+        assert_eq!(limit(&[cgroup_v1, (root, "1073741824\n")]), Some(1 << 30));
+        assert_eq!(limit(&[cgroup_v1, (root, "9223372036854771712\n")]), None);
         assert_eq!([1 << 30, 8 << 30].map(|bytes| Limit::Container(bytes).per_run()), [1 << 30, 4 << 30]);
     }
 }

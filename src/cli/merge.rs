@@ -1,4 +1,4 @@
-//! `merge`: joins the shards of a sweep into the results of a single sweep.
+//! The `merge` command: combines the shards of a sweep into one set of results.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use crate::{Coverage, FolderKind};
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/sweep")))]
 #[command(mut_arg("set", |arg| arg.help("Override a field, as for the shards; may be repeated")))]
 pub(super) struct MergeArguments {
-    /// The scenario file of the sweep
+    /// Scenario file of the sweep
     file: String,
     /// Directories of all its shards, in any order
     #[arg(required = true, value_name = "DIR")]
@@ -26,15 +26,15 @@ pub(super) struct MergeArguments {
     details: bool,
     #[command(flatten)]
     bounds: sweep::Bounds,
-    /// Also write long.csv and slices.csv: a row for each run, window and metric
+    /// Also write long.csv and slices.csv, with one row per run, window and metric
     #[arg(long)]
     long: bool,
-    /// Take the finished runs of an interrupted sweep or of some shards; writes to results/NAME/partial
+    /// Merge the finished runs of an interrupted sweep or of a subset of the shards; writes to results/NAME/partial
     #[arg(long)]
     partial: bool,
 }
 
-/// Joins the shards of a sweep.
+/// Merges the shards of a sweep and prints the results.
 pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
     let common = Common {
         results: arguments.results.clone(),

@@ -10,10 +10,10 @@ use super::out::{is_stderr_a_terminal, replace_status_line, write_line};
 use crate::duration_ms;
 
 const TICK: Duration = Duration::from_millis(100);
-/// How long nothing must have been printed before the line appears, on a terminal and in a log.
+/// How long the output must have been silent before the line appears: on a terminal, and in a log.
 const SILENCE_BEFORE_PROGRESS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(60)];
 
-/// How far some work has come.
+/// A snapshot of the progress of the current work.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reading {
     /// The name of the current phase. A new name restarts the estimate of the time left.
@@ -21,37 +21,43 @@ pub(super) struct Reading {
     pub text: String,
     /// The completed fraction of the work, from 0 to 1.
     pub share: f64,
-    /// Whether the work may end before its share is 1.
+    /// Whether the work may finish before `fraction` reaches 1.
     pub may_end_early: bool,
 }
 
 struct Meter {
     began: Instant,
     reading: Reading,
-    /// The time and the completed fraction at the first reading of the current phase.
+    /// The elapsed time and completed fraction at the first update of the current phase.
     first: (Duration, f64),
-    /// When anything was last printed.
+    /// The elapsed time at which anything was last printed, or `Duration::MAX` while printing.
     spoke_at: Duration,
     is_on_screen: bool,
 }
 
-/// `None` while nothing is to be shown.
+/// `None` while the progress line is disabled.
 static METER: Mutex<Option<Meter>> = Mutex::new(None);
 
 fn meter() -> MutexGuard<'static, Option<Meter>> {
     METER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts the thread that draws the line. `also` is called at every tick.
-pub(super) fn start(also: impl Fn() + Send + 'static) {
-    let (reading, first) = Default::default();
-    *meter() = Some(Meter { began: Instant::now(), reading, first, spoke_at: Duration::ZERO, is_on_screen: false });
+/// Starts the thread that draws the line. It also calls `on_tick` at every tick.
+pub(super) fn start(on_tick: impl Fn() + Send + 'static) {
+    let (state, phase_start) = Default::default();
+    *meter() = Some(Meter {
+        began: Instant::now(),
+        reading: state,
+        first: phase_start,
+        spoke_at: Duration::ZERO,
+        is_on_screen: false,
+    });
     let is_terminal = is_stderr_a_terminal();
-    // If no thread can be spawned, the work goes on without progress.
+    // If no thread can be spawned, the work continues without a progress line.
     let _ = std::thread::Builder::new().spawn(move || {
         loop {
             std::thread::sleep(TICK);
-            also();
+            on_tick();
             if let Some(meter) = meter().as_mut() {
                 meter.tick(is_terminal);
             }
@@ -59,25 +65,25 @@ pub(super) fn start(also: impl Fn() + Send + 'static) {
     });
 }
 
-/// Shows no progress from now on.
+/// Clears and disables the progress line.
 pub(super) fn stop() {
     with_line_cleared(|| ());
     *meter() = None;
 }
 
-/// Turns progress off if `stream` is a terminal, where the line would disturb typed input or streamed output.
+/// Disables the progress line if `stream` is a terminal, where it would disturb typed input or streamed output.
 pub(super) fn stop_if(stream: &impl std::io::IsTerminal) {
     if stream.is_terminal() {
         stop();
     }
 }
 
-pub(super) fn show(reading: Reading) {
+pub(super) fn show(state: Reading) {
     if let Some(meter) = &mut *meter() {
-        if meter.reading.phase != reading.phase || reading.share < meter.first.1 {
-            meter.first = (meter.began.elapsed(), reading.share);
+        if meter.reading.phase != state.phase || state.share < meter.first.1 {
+            meter.first = (meter.began.elapsed(), state.share);
         }
-        meter.reading = reading;
+        meter.reading = state;
     }
 }
 
@@ -113,15 +119,20 @@ impl Meter {
     }
 }
 
-fn line(reading: &Reading, (since, from): (Duration, f64), now: Duration) -> String {
-    let whole = |seconds: f64| duration_ms(seconds.ceil() * 1e3);
-    let text = if reading.text.is_empty() { "working" } else { &reading.text };
-    let line = format!("{text}; {} so far", whole(now.as_secs() as f64));
-    if reading.share <= from || reading.share >= 1.0 {
+/// Formats the progress line, extrapolating the time left from the rate since the start of the phase.
+fn line(state: &Reading, (start_time, start_fraction): (Duration, f64), now: Duration) -> String {
+    let format_seconds = |seconds: f64| duration_ms(seconds.ceil() * 1e3);
+    let text = if state.text.is_empty() { "working" } else { &state.text };
+    let line = format!("{text}; {} so far", format_seconds(now.as_secs() as f64));
+    if state.share <= start_fraction || state.share >= 1.0 {
         return line;
     }
-    let left = (now - since).as_secs_f64() * (1.0 - reading.share) / (reading.share - from);
-    format!("{line}, {} {} left", if reading.may_end_early { "at most" } else { "about" }, whole(left))
+    let remaining_seconds = (now - start_time).as_secs_f64() * (1.0 - state.share) / (state.share - start_fraction);
+    format!(
+        "{line}, {} {} left",
+        if state.may_end_early { "at most" } else { "about" },
+        format_seconds(remaining_seconds)
+    )
 }
 
 #[cfg(test)]
@@ -131,10 +142,10 @@ mod tests {
     #[test]
     fn the_time_left_is_estimated_from_the_rate_since_the_first_reading() {
         let seconds = Duration::from_secs;
-        let at = |share| Reading { text: "5 of 8 runs".into(), share, ..Reading::default() };
-        // A resumed sweep was half done at its first reading after 2 s, and has done another eighth in 4 s.
-        assert_eq!(line(&at(0.625), (seconds(2), 0.5), seconds(6)), "5 of 8 runs; 6 s so far, about 12 s left");
-        assert_eq!(line(&at(0.5), (seconds(2), 0.5), seconds(6)), "5 of 8 runs; 6 s so far");
+        let state_at = |fraction| Reading { text: "5 of 8 runs".into(), share: fraction, ..Reading::default() };
+        // A resumed sweep was half done at its first update after 2 s, and has done another eighth in 4 s.
+        assert_eq!(line(&state_at(0.625), (seconds(2), 0.5), seconds(6)), "5 of 8 runs; 6 s so far, about 12 s left");
+        assert_eq!(line(&state_at(0.5), (seconds(2), 0.5), seconds(6)), "5 of 8 runs; 6 s so far");
         assert_eq!(line(&Reading::default(), Default::default(), seconds(3)), "working; 3 s so far");
     }
 }

@@ -1,8 +1,9 @@
-//! The command line: arguments and exit status. Only this module prints.
+//! The command-line interface: parses arguments, dispatches to one module per command, and sets the exit status. This
+//! is the only module that prints.
 //!
-//! Data goes to standard output, everything else to standard error. Exit status: 0 all expectations held, 1 one was
-//! broken, 2 bad usage or a bad scenario, 3 an expectation could not be judged, 4 results could not be written, 70 a
-//! bug of the program, 130 interrupted.
+//! Data goes to standard output, and everything else to standard error. The exit status is 0 if all expectations
+//! passed, 1 if one was violated, 2 for bad usage or an invalid scenario, 3 if an expectation was inconclusive, 4 if
+//! results could not be written, 70 for an internal bug, and 130 after an interruption.
 
 mod apart;
 mod check;
@@ -53,17 +54,17 @@ use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies
 use options::{Jobs, ResultOptions, ValueError, Where, no_progress};
 use out::{Stop, print_data};
 
-/// All expectations passed.
+/// The command succeeded, and all expectations passed.
 const HELD: u8 = Status::Passed.exit_code();
 /// An expectation was violated.
 const BROKEN: u8 = Status::Violated.exit_code();
-/// Bad usage, a bad scenario, or input that cannot be read.
+/// Bad usage, an invalid scenario, or unreadable input.
 const BAD_INPUT: u8 = 2;
 /// An expectation was inconclusive.
 const NOT_JUDGED: u8 = Status::Inconclusive.exit_code();
 /// Results could not be written.
 const NO_OUTPUT: u8 = 4;
-/// The program has panicked, perhaps in one of several runs. This takes precedence over the results of the others.
+/// The program panicked, possibly in just one of several runs. This takes precedence over the results of the others.
 const FAILED: u8 = Status::Failed.exit_code();
 /// The program was interrupted.
 const INTERRUPTED: i32 = 130;
@@ -74,7 +75,7 @@ const INTERRUPTED: i32 = 130;
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Limit for the memory of a run; without it, a run whose estimate is above 4GiB, or above the container's limit, is refused
+    /// Memory limit per run; by default, a run is rejected if its estimate exceeds 4GiB or the container's limit
     #[arg(long, global = true, value_name = "SIZE", value_parser = parse::size)]
     max_memory: Option<u64>,
     /// Activate a seeded bug, to check that a property detects it
@@ -94,12 +95,12 @@ enum Command {
     /// Find the cheapest N, R and W that meet your bounds
     #[command(after_help = help::CHOOSE)]
     Choose(choose::ChooseArguments),
-    /// Join the shards of a sweep into its results
+    /// Merge the shards of a sweep into one set of results
     Merge(merge::MergeArguments),
-    /// Print the events of a run, all or only those of a key, node, operation or time
+    /// Print the events of a run, optionally filtered by key, node, operation or time
     #[command(after_help = help::TRACE, arg = no_progress())]
     Trace(trace::TraceArguments),
-    /// Repeat stored runs and check their digests and numbers, or repeat a run of a scenario
+    /// Replay stored runs to verify their digests and metrics, or replay a scenario's run
     #[command(after_help = help::REPLAY, arg = no_progress())]
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency from message delays alone, and compare with runs
@@ -108,10 +109,10 @@ enum Command {
     /// Estimate durability and availability from failure rates
     #[command(after_help = help::NINES)]
     Nines(nines::NinesArguments),
-    /// Write a scenario from the files of a Cassandra or ScyllaDB cluster
+    /// Generate a scenario from the files of a Cassandra or ScyllaDB cluster
     #[command(after_help = help::IMPORT)]
     Import(import::ImportArguments),
-    /// Fit delays of a scenario to measured latencies, or only compare the two
+    /// Fit a scenario's delays to measured latencies, or only compare the two
     #[command(after_help = help::FIT, arg = no_progress())]
     Fit(fit::FitArguments),
     /// Rehearse restarts, outages and membership changes on a simulated cluster
@@ -120,23 +121,23 @@ enum Command {
     /// Check properties over many seeds with random faults
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
-    /// Tell whether new results are worse than old ones
+    /// Check whether new results are worse than old ones
     #[command(after_help = help::COMPARE, arg = no_progress())]
     Compare(compare::CompareArguments),
     /// Reduce a failing run to the smallest scenario with the same failure
     Shrink(shrink::ShrinkArguments),
-    /// Draw figures from the files of results
+    /// Draw figures from result files
     #[command(after_help = help::PLOT, arg = no_progress())]
     Plot(plot::PlotArguments),
     /// Check scenario files without running them
     Validate {
-        /// Scenario files or names of examples; `-` is standard input
+        /// Scenario files or example names; `-` is standard input
         #[arg(required = true)]
         files: Vec<String>,
         /// Override a field; may be repeated
         #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
         set: Vec<(String, String)>,
-        /// Print the scenario with the defaults of its `store` written out
+        /// Print the scenario with the defaults of its `store` expanded
         #[arg(long)]
         expand: bool,
     },
@@ -148,9 +149,9 @@ enum Command {
         #[arg(long)]
         results: bool,
     },
-    /// List scenarios with one line about each
+    /// List scenarios with one-line descriptions
     List {
-        /// The directory of the scenarios. Without one: `scenarios` if it exists, otherwise the examples
+        /// Scenario directory [default: `scenarios` if it exists, otherwise the examples]
         directory: Option<String>,
         /// List the coverage points (rare states that `check` counts) instead
         #[arg(long)]
@@ -162,34 +163,34 @@ enum Command {
     /// Show stored results as an HTML page or as text
     #[command(arg = no_progress())]
     Report(report::ReportArguments),
-    /// Check whether histories of operations are linearizable
+    /// Check whether operation histories are linearizable
     #[command(arg = no_progress())]
     History(history::HistoryArguments),
-    /// Print completions for a shell
+    /// Print a shell completion script
     #[command(after_help = help::COMPLETIONS)]
     Completions {
-        /// The shell
+        /// Shell to generate the script for
         shell: clap_complete::Shell,
     },
 }
 
-/// How results are printed.
+/// The output format for the results of runs and sweeps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
 enum Format {
     /// Human-readable text
     #[default]
     Text,
-    /// As summary.json
+    /// The contents of summary.json
     Json,
-    /// As runs.csv
+    /// The contents of runs.csv
     Csv,
     /// JUnit XML for CI systems
     Junit,
-    /// Markdown for a pull request or the summary of a job
+    /// Markdown for a pull request or CI job summary
     Markdown,
 }
 
-/// How `check` and `compare` print.
+/// The output format of `check`, `compare` and suites.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum VerdictFormat {
     /// Human-readable text
@@ -198,16 +199,16 @@ enum VerdictFormat {
     Json,
     /// JUnit XML for CI systems
     Junit,
-    /// Markdown for a pull request or the summary of a job
+    /// Markdown for a pull request or CI job summary
     Markdown,
 }
 
 #[derive(Debug, clap::Args)]
 struct CheckArguments {
-    /// Scenario files or names of examples; `-` is standard input. Without one, the built-in profile
+    /// Scenario files or example names; `-` is standard input [default: the built-in profile]
     #[arg(id = "file", value_name = "FILE")]
     files: Vec<String>,
-    /// Seeds, instead of 1..1000: a count, or `first..last`
+    /// Seeds to check: a count, or `first..last` [default: 1..1000]
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     #[command(flatten)]
@@ -219,10 +220,10 @@ struct CheckArguments {
     axes: options::Axes,
     #[command(flatten)]
     only: Where,
-    /// Run the scenario as it is, without random faults and settings
+    /// Run the scenario unchanged, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
-    /// Judge only properties and harms that must be 0, and no limits such as those on latency
+    /// Check only properties and harms that must be 0, and skip limits such as those on latency
     #[arg(long, requires = "file")]
     skip_sla: bool,
     #[command(flatten)]
@@ -230,20 +231,21 @@ struct CheckArguments {
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
     format: VerdictFormat,
-    /// Also print every setting and failing seed, the table of properties and the coverage points
+    /// Also print every setting and failing seed, the property table and the coverage points
     #[arg(long)]
     details: bool,
-    /// Stop after this number of failing seeds, or of properties with --exhaustive
+    /// Stop after this many failing seeds, or violated properties with --exhaustive
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,
-    /// Print only errors, and what --format asks for
+    /// Print only errors and the output requested by --format
     #[arg(short, long)]
     quiet: bool,
 }
 
 #[derive(Debug, clap::Args)]
 struct RunArguments {
-    /// Scenario files or names of examples; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
+    /// Scenario files or example names; `-` is standard input. With --chaos, the default is the built-in profile of
+    /// `check`
     #[arg(id = "file", value_name = "FILE", required_unless_present = "chaos")]
     files: Vec<String>,
     #[command(flatten)]
@@ -252,7 +254,7 @@ struct RunArguments {
     only: Where,
     #[command(flatten)]
     show: options::Show,
-    /// Use the random faults and settings that `check` draws for this seed
+    /// Use the random faults and settings that `check` generates for this seed
     #[arg(long, conflicts_with = "seeds")]
     chaos: bool,
     /// Write history.jsonl, as measure.history does; single runs only
@@ -260,13 +262,13 @@ struct RunArguments {
     history: bool,
 }
 
-/// Options of single runs and sweeps.
+/// Options shared by single runs and sweeps.
 #[derive(Clone, Debug, Default, clap::Args)]
 struct Common {
-    /// One seed, instead of those of the scenario
+    /// Run this seed instead of the scenario's seeds
     #[arg(long, value_name = "N", value_parser = parse::seed, conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Several seeds: a count, or `first..last`
+    /// Run several seeds: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     #[command(flatten)]
@@ -279,7 +281,7 @@ struct Common {
     /// Print all settings, tables, faults and notes
     #[arg(long)]
     details: bool,
-    /// The name of the folder that a suite has reserved for the scenario.
+    /// The folder name that a suite has reserved for the scenario.
     #[arg(skip)]
     folder: Option<String>,
 }
@@ -291,32 +293,32 @@ impl Common {
         self.results.axes.apply(load::open(file, &self.results.set, seeds)?)
     }
 
-    /// The output directory. A note says if other results keep it from being the usual one.
+    /// Chooses the output directory. Prints a note if the default one is already occupied by other results.
     fn destination(&self, plan: &Plan, kind: FolderKind, resume: bool) -> Destination {
         let ResultOptions { ref out, force, quiet, .. } = self.results;
         let request = FolderRequest { kind, out: out.as_deref(), name_in_suite: self.folder.as_deref(), force, resume };
-        let place = plan.place(&request);
-        if let Some(occupied) = &place.occupied {
+        let folder = plan.place(&request);
+        if let Some(occupied) = &folder.occupied {
             out::say(&format!(
                 "note: {} holds other results, so these go to {}",
                 occupied.display(),
-                place.path.display()
+                folder.path.display()
             ));
         }
 
-        let mut destination = Destination::new(place.path).existing(self.results.existing());
-        destination.force_advice = place.force_advice;
+        let mut destination = Destination::new(folder.path).existing(self.results.existing());
+        destination.force_advice = folder.force_advice;
         destination.reports_losses = force && !quiet;
         destination
     }
 }
 
-/// The version with the build's hash. clap needs a `'static` string.
+/// Returns the version and build ID. The string is leaked because clap needs it to be `'static`.
 fn version() -> &'static str {
     format!("{} (build {BUILD})", env!("CARGO_PKG_VERSION")).leak()
 }
 
-/// The parser of a count within a range, in any spelling that scenarios allow.
+/// Returns a parser for a count within `allowed`. It accepts every notation that scenario files accept.
 fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, ValueError> + Clone {
     move |text| {
         let count = Some(parse::count(text).map_err(ValueError::NoCount)?).filter(|count| allowed.contains(count));
@@ -324,7 +326,7 @@ fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Resu
     }
 }
 
-/// `path=value` of `--set`.
+/// Parses a `path=value` argument, as taken by `--set`.
 fn assignment(text: &str) -> Result<(String, String), ValueError> {
     match text.split_once('=') {
         Some((path, value)) if !path.trim().is_empty() => Ok((path.trim().to_string(), value.to_string())),
@@ -332,7 +334,7 @@ fn assignment(text: &str) -> Result<(String, String), ValueError> {
     }
 }
 
-/// The ids of seeded bugs with their descriptions.
+/// Returns a parser that accepts the IDs of seeded bugs and lists their descriptions in the help.
 #[cfg(debug_assertions)]
 fn mutant_ids() -> clap::builder::PossibleValuesParser {
     crate::seeded_bugs().map(|bug| PossibleValue::new(bug.id).help(bug.about)).collect::<Vec<_>>().into()
@@ -353,20 +355,21 @@ impl Policies {
 
 /// Runs the program inside another executable, such as a Python interpreter, and returns its exit status.
 ///
-/// The first of the `arguments` is the program's name. `launcher` is the executable and the leading arguments that start
-/// the program again, as suites and `replay --verify` do; `None` is the current executable.
+/// The first of the `arguments` is the program name. `launcher` is the executable and leading arguments that start the
+/// program again, which suites and `replay --verify` need; `None` means the current executable.
 ///
-/// Call it once, as the last thing that a process does: it installs handlers for signals and panics, and exits the
-/// process after help, bad usage or a signal.
+/// Call this once, as the last thing the process does: it installs signal and panic handlers, and exits the process
+/// after help, bad usage or a signal.
 pub fn main_with(arguments: impl IntoIterator<Item = OsString>, launcher: Option<(OsString, Vec<OsString>)>) -> u8 {
     main_with_interpreter(arguments, launcher, None)
 }
 
-/// Reads a file of policies, or says what is wrong with it.
+/// A function that loads policies from a source file, or returns an error message.
+#[doc(alias = "PolicyLoader")]
 pub type Interpreter = fn(&Path) -> Result<Policies, String>;
 
-/// Runs the command line and returns its exit status. With an `interpreter` for files of policies, the option
-/// `--policies` is available.
+/// Runs the command line and returns its exit status. Passing an `interpreter` for policy files enables the
+/// `--policies` option.
 pub fn main_with_interpreter(
     arguments: impl IntoIterator<Item = OsString>,
     mut launcher: Option<(OsString, Vec<OsString>)>,
@@ -375,22 +378,23 @@ pub fn main_with_interpreter(
     let arguments = Vec::from_iter(arguments);
     stop::install_handlers();
     panics::install_hook();
-    let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
-    let option = option.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
-    let mut program = help::grouped(Arguments::command().arg(option));
+    let policies_arg =
+        clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
+    let policies_arg = policies_arg.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
+    let mut program = help::grouped(Arguments::command().arg(policies_arg));
     let mut matches = parse_or_exit(&mut program, &arguments);
     let expanded = wildcards::expand(&arguments, &program, &matches);
     if expanded != arguments {
         matches = parse_or_exit(&mut program, &expanded);
     }
-    // The processes of a suite must see the same files, although each may add some.
+    // Child processes get the expanded arguments: all of a suite must see the same files, although each may add some.
     apart::remember(launcher.clone(), &expanded);
-    let read = interpreter.unwrap_or(|_| {
+    let load_policies = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"
             .into())
     });
-    let policies = matches.get_one::<PathBuf>("policies").map(|file| (read, file));
+    let policies = matches.get_one::<PathBuf>("policies").map(|file| (load_policies, file));
     if let (Some((_, leading)), Some((_, file))) = (&mut launcher, policies) {
         leading.extend(["--policies".into(), file.into()]);
     }
@@ -398,26 +402,31 @@ pub fn main_with_interpreter(
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let limit = memory::Limit::new(arguments.max_memory);
     load::set_memory_limit(limit.per_run());
-    let for_the_watch = matches.clone();
-    // Exiting at once is safe: as after a signal, no files are left that look like complete results.
-    meter::start(move || limit.check().unwrap_or_else(|stop| std::process::exit(fail(&for_the_watch, stop).into())));
-    if matches.subcommand().is_some_and(|(_, given)| matches!(given.try_get_one::<bool>("quiet"), Ok(Some(true)))) {
+    let watchdog_matches = matches.clone();
+    // Exiting immediately is safe: as after a signal, no files are left that look like complete results.
+    meter::start(move || {
+        limit.check().unwrap_or_else(|error| std::process::exit(fail(&watchdog_matches, error).into()))
+    });
+    if matches
+        .subcommand()
+        .is_some_and(|(_, sub_matches)| matches!(sub_matches.try_get_one::<bool>("quiet"), Ok(Some(true))))
+    {
         meter::stop();
     }
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
         out::say(&notice);
     }
-    let bug = |why: String| Err(Stop { status: FAILED, why: Error::from_panic(&why).to_string() });
+    let panic_error = |message: String| Err(Stop { status: FAILED, why: Error::from_panic(&message).to_string() });
     let work = || {
-        if let Some((read, file)) = policies {
+        if let Some((load_policies, file)) = policies {
             protect_policies(file, &matches)?;
-            load::register_interpreted(read(file)?);
+            load::register_interpreted(load_policies(file)?);
         }
         dispatch(arguments.command)
     };
-    let ended = apart::run_in_child_if_limited().unwrap_or_else(|| panics::caught(work).unwrap_or_else(bug));
-    let status = ended.unwrap_or_else(|stop| fail(&matches, stop));
+    let result = apart::run_in_child_if_limited().unwrap_or_else(|| panics::caught(work).unwrap_or_else(panic_error));
+    let status = result.unwrap_or_else(|error| fail(&matches, error));
     meter::stop();
     status
 }
@@ -427,38 +436,38 @@ fn parse_or_exit(program: &mut clap::Command, arguments: &[OsString]) -> clap::A
     matches.unwrap_or_else(|error| unknown_flags::with_tip(error, program, arguments).exit())
 }
 
-/// Refuses an output file that is the file of `--policies`, which only the command line knows.
+/// Rejects an output path that would overwrite the `--policies` file, which only the command line knows about.
 fn protect_policies(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
-    let Some((_, given)) = matches.subcommand() else { return Ok(()) };
+    let Some((_, sub_matches)) = matches.subcommand() else { return Ok(()) };
     for option in ["out", "write"] {
-        if let Ok(Some(output)) = given.try_get_one::<PathBuf>(option) {
+        if let Ok(Some(output)) = sub_matches.try_get_one::<PathBuf>(option) {
             crate::protect_files(output, &[file])?;
         }
     }
     Ok(())
 }
 
-/// Reports why the command ends early, and returns its exit status.
-fn fail(matches: &clap::ArgMatches, stop: Stop) -> u8 {
-    if suite::forward_error(&stop) {
-        return stop.status;
+/// Reports the error that ends the command, and returns its exit status.
+fn fail(matches: &clap::ArgMatches, error: Stop) -> u8 {
+    if suite::forward_error(&error) {
+        return error.status;
     }
-    report_to_ci(matches, &stop);
-    stop.say()
+    report_to_ci(matches, &error);
+    error.say()
 }
 
 /// Prints an error as a CI report, if such a format was requested. A CI system would ignore an empty report.
-fn report_to_ci(matches: &clap::ArgMatches, stop: &Stop) {
+fn report_to_ci(matches: &clap::ArgMatches, error: &Stop) {
     let Some((command, arguments)) = matches.subcommand() else { return };
-    let given = |name: &str| arguments.try_get_raw(name).ok()??.next()?.to_str();
-    let report = match given("format") {
+    let raw_value = |name: &str| arguments.try_get_raw(name).ok()??.next()?.to_str();
+    let format_report = match raw_value("format") {
         Some("junit") => crate::junit_of_error,
         Some("markdown") => crate::markdown_of_error,
         _ => return,
     };
-    let name = given("file").or(given("new")).unwrap_or(Scenario::PROFILE);
+    let name = raw_value("file").or(raw_value("new")).unwrap_or(Scenario::PROFILE);
     // If this cannot be printed either, the original error is still the one to report.
-    let _ = print_data(report(name, command, &anstream::adapter::strip_str(&stop.why).to_string()).as_bytes());
+    let _ = print_data(format_report(name, command, &anstream::adapter::strip_str(&error.why).to_string()).as_bytes());
 }
 
 fn dispatch(command: Command) -> Result<u8, Stop> {
@@ -516,9 +525,9 @@ mod tests {
 
     #[test]
     fn a_bug_can_be_planted_only_where_bugs_are_built_in() {
-        let parsed = |id| Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--mutant", id]);
-        assert_eq!(parsed("m07").is_ok(), cfg!(debug_assertions));
-        assert!(parsed("M99").is_err());
+        let parse_mutant = |id| Arguments::try_parse_from(["dynamo-sim", "run", "a.json", "--mutant", id]);
+        assert_eq!(parse_mutant("m07").is_ok(), cfg!(debug_assertions));
+        assert!(parse_mutant("M99").is_err());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `nines`: durability and availability from failure rates.
+//! The `nines` command: estimates durability and availability from failure rates.
 
 use clap::ValueEnum;
 
@@ -8,14 +8,14 @@ use super::out::{Stop, print_data, print_styled, say, terminal_width};
 use super::{HELD, load};
 use crate::{Seeds, parse};
 
-/// The output formats.
+/// The output format of `nines`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum NinesFormat {
     /// Human-readable text
     Text,
-    /// As nines.json
+    /// The contents of nines.json
     Json,
-    /// As nines.csv
+    /// The contents of nines.csv
     Csv,
 }
 
@@ -24,15 +24,15 @@ enum NinesFormat {
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/nines")))]
 #[command(mut_arg("force", |arg| arg.help("Overwrite other results")))]
 pub(super) struct NinesArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file or example name; `-` is standard input
     file: String,
-    /// Also simulate failures, until the loss rates have this relative error; 20% if only --budget is given
+    /// Also simulate failures until the loss rates reach this relative error; 20% if only --budget is given
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     precision: Option<f64>,
-    /// Also simulate failures, in at most this many episodes per setting; 20000 if only --precision is given
+    /// Also simulate failures, for at most this many episodes per setting; 20000 if only --precision is given
     #[arg(long, value_name = "EPISODES", value_parser = crate::parse::count)]
     budget: Option<u64>,
-    /// Seed of the ring and the episodes, instead of the scenario's
+    /// Seed for the ring and the episodes [default: the scenario's seed]
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     #[command(flatten)]
@@ -44,7 +44,7 @@ pub(super) struct NinesArguments {
     format: NinesFormat,
 }
 
-/// Estimates the nines of all settings, and writes and prints them.
+/// Estimates durability and availability for all settings, and writes and prints the results.
 pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
     let NinesArguments { precision, budget, seed, jobs, format, ref results, .. } = *arguments;
     let scenario = load::open(&arguments.file, &results.set, seed.map(|seed| Seeds::Range(seed, seed)))?;

@@ -15,10 +15,10 @@ pub(super) struct Jobs {
     pub count: Option<u16>,
 }
 
-/// Of the commands that simulate a scenario into a directory.
+/// Options for commands that simulate a scenario and write a result directory.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct ResultOptions {
-    /// Output directory, instead of results/NAME/…
+    /// Output directory [default: results/NAME/…]
     #[arg(short, long, value_name = "DIR")]
     pub out: Option<PathBuf>,
     /// Override a field; may be repeated
@@ -29,7 +29,7 @@ pub(super) struct ResultOptions {
     /// Overwrite existing results
     #[arg(long)]
     pub force: bool,
-    /// Print only errors, and what --format asks for
+    /// Print only errors and the output requested by --format
     #[arg(short, long)]
     pub quiet: bool,
 }
@@ -42,7 +42,7 @@ impl ResultOptions {
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct Axes {
-    /// Try each of these values of a field, like r=1,2,3; may be repeated
+    /// Sweep a field over these values, like r=1,2,3; may be repeated
     #[arg(long, value_name = "PATH=A,B,C", value_parser = assignment)]
     pub axis: Vec<(String, String)>,
 }
@@ -57,14 +57,14 @@ impl Axes {
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Where {
-    /// Only the settings with this value on an axis; may be repeated
+    /// Select only the settings with this value on an axis; may be repeated
     #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = assignment)]
     points: Vec<(String, String)>,
 }
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Show {
-    /// Also show a topic (ring, quorum, clocks, hints, merkle, gossip, tail) or a number of `list --metrics`, like
+    /// Also show a topic (ring, quorum, clocks, hints, merkle, gossip, tail) or a metric from `list --metrics`, like
     /// 'ops.success in cut of region:ap'; may be repeated
     #[arg(id = "show", long = "show", value_name = "METRIC", value_delimiter = ',')]
     pub names: Vec<String>,
@@ -84,12 +84,12 @@ impl Where {
     }
 }
 
-/// The `--quiet` option for commands that print their answer, where it only suppresses progress.
+/// Returns the `--quiet` option for commands that always print their result, where it only suppresses progress.
 pub(super) fn no_progress() -> clap::Arg {
     clap::arg!(-q --quiet "Show no progress")
 }
 
-/// Why the value of an option is refused. clap adds the option and the value to the message.
+/// An invalid option value. clap adds the option and the value to the message.
 #[derive(Debug)]
 pub(super) enum ValueError {
     NoCount(crate::Error),

@@ -1,4 +1,6 @@
-//! Output: styles only for terminals, and no error if the reader closes the pipe.
+//! Writes to standard output and standard error, and defines the error type of commands.
+//!
+//! Styles are only written to terminals, and a pipe closed by the reader is not an error.
 
 use std::io::{IsTerminal, Write};
 use std::path::Path;
@@ -7,17 +9,17 @@ use super::meter::with_line_cleared;
 use super::{BAD_INPUT, HELD, NO_OUTPUT};
 use crate::{Error, Results};
 
-/// Why a command ends early.
+/// An error that ends a command.
 #[derive(Clone)]
 pub(super) struct Stop {
     /// The exit status.
     pub status: u8,
-    /// The message on standard error.
+    /// The message to print to standard error.
     pub why: String,
 }
 
 impl Stop {
-    /// Prints the reason; returns the exit status.
+    /// Prints the message and returns the exit status.
     pub fn say(self) -> u8 {
         say(&self.why);
         self.status
@@ -25,8 +27,8 @@ impl Stop {
 }
 
 impl From<String> for Stop {
-    fn from(why: String) -> Stop {
-        Stop { status: BAD_INPUT, why }
+    fn from(message: String) -> Stop {
+        Stop { status: BAD_INPUT, why: message }
     }
 }
 
@@ -39,9 +41,9 @@ impl From<Error> for Stop {
     }
 }
 
-/// Refuses options that do not go together.
-pub(super) fn refuse<T>(why: impl Into<String>) -> Result<T, Stop> {
-    Err(why.into().into())
+/// Returns a usage or input error, such as for incompatible options.
+pub(super) fn refuse<T>(message: impl Into<String>) -> Result<T, Stop> {
+    Err(message.into().into())
 }
 
 /// Writes a file, and prints its path.
@@ -50,21 +52,21 @@ pub(super) fn write_and_print_path(path: &Path, bytes: impl AsRef<[u8]>) -> Resu
     print_paths([path])
 }
 
-/// Writes a file to the path that the user gave, or else replaces whatever is at the default path.
-pub(super) fn write_to(given: Option<&Path>, default: &Path, text: &str) -> Result<u8, Stop> {
-    let Some(path) = given else {
+/// Writes `text` to the path that the user gave, or else replaces whatever is at `default`. Prints the path.
+pub(super) fn write_to(explicit: Option<&Path>, default: &Path, text: &str) -> Result<u8, Stop> {
+    let Some(path) = explicit else {
         crate::replace_file(default, text.as_bytes()).map_err(Error::from)?;
         return print_paths([default]);
     };
     write_and_print_path(path, text)
 }
 
-/// Prints a line for each path.
+/// Prints one path per line.
 pub(super) fn print_paths(paths: impl IntoIterator<Item: AsRef<Path>>) -> Result<u8, Stop> {
     print_data(paths.into_iter().map(|path| format!("{}\n", path.as_ref().display())).collect::<String>().as_bytes())
 }
 
-/// Prints a file of results, which may be larger than memory.
+/// Prints a result file. Unless the output is a terminal, the file is streamed, since it may be larger than memory.
 pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
     if std::io::stdout().is_terminal() {
         return print_data(&results.file(name)?);
@@ -72,7 +74,8 @@ pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
     status_after_write(std::io::copy(&mut results.reader(name)?, &mut std::io::stdout().lock()).map(drop))
 }
 
-/// Prints the text of results, and the command to go on with.
+/// Prints the rendered results and a suggested next command. For a scenario with nothing to simulate, prints the
+/// `nines` estimate instead, unless details were requested.
 pub(super) fn print_results(results: &Results, text: &str, has_details: bool) -> Result<u8, Stop> {
     let policies = super::load::policies();
     match results.nines_in_place_of_runs(policies) {
@@ -84,18 +87,18 @@ pub(super) fn print_results(results: &Results, text: &str, has_details: bool) ->
     }
 }
 
-/// Prints data unchanged, and returns the exit status of a successful command.
+/// Prints data to standard output and returns `EXIT_OK`. Control characters are escaped only on a terminal.
 pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
-    let for_terminal = match std::str::from_utf8(bytes) {
+    let escaped = match std::str::from_utf8(bytes) {
         Ok(text) if std::io::stdout().is_terminal() => Some(escape_control_characters(text)),
         _ => None,
     };
     status_after_write(with_line_cleared(|| {
-        std::io::stdout().lock().write_all(for_terminal.as_ref().map_or(bytes, String::as_bytes))
+        std::io::stdout().lock().write_all(escaped.as_ref().map_or(bytes, String::as_bytes))
     }))
 }
 
-/// Prints a text with styles, which are removed unless the output is a terminal.
+/// Prints styled text. The styles are stripped unless the output is a terminal.
 pub(super) fn print_styled(text: &str) -> Result<u8, Stop> {
     status_after_write(with_line_cleared(|| {
         anstream::stdout().lock().write_all(escape_control_characters(text).as_bytes())
@@ -106,21 +109,21 @@ pub(super) fn print_styled(text: &str) -> Result<u8, Stop> {
 /// and file names, and a terminal would interpret them.
 fn escape_control_characters(text: &str) -> String {
     const STYLES: [&str; 6] = ["\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"];
-    let mut shown = String::with_capacity(text.len());
-    for (at, c) in text.char_indices() {
-        if !c.is_control() || matches!(c, '\n' | '\t') || STYLES.iter().any(|style| text[at..].starts_with(style)) {
-            shown.push(c);
+    let mut escaped = String::with_capacity(text.len());
+    for (offset, c) in text.char_indices() {
+        if !c.is_control() || matches!(c, '\n' | '\t') || STYLES.iter().any(|style| text[offset..].starts_with(style)) {
+            escaped.push(c);
         } else {
-            shown.extend(c.escape_default());
+            escaped.extend(c.escape_default());
         }
     }
-    shown
+    escaped
 }
 
-/// The exit status after printing.
+/// Converts the result of writing to standard output into an exit status.
 pub(super) fn status_after_write(result: std::io::Result<()>) -> Result<u8, Stop> {
     match result {
-        // The reader has closed the pipe: `dynamo-sim … | head`.
+        // A broken pipe is not an error: the reader has seen enough, as in `dynamo-sim … | head`.
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
             Err(Stop { status: NO_OUTPUT, why: format!("standard output: {error}") })
         }
@@ -138,16 +141,16 @@ pub(super) fn write_line(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{}", escape_control_characters(text.trim_end()));
 }
 
-/// Replaces the last status line; an empty text removes it.
+/// Replaces the current status line. An empty `text` removes it.
 pub(super) fn replace_status_line(text: &str) {
     let mut stream = anstream::stderr().lock();
     let _ = write!(stream, "\r\x1b[K{text}");
     let _ = stream.flush();
 }
 
-/// Columns of the terminal; 100 where there is none, so that files and pipes always get the same text.
+/// Returns the terminal width in columns, or 100 without a terminal, so that files and pipes always get the same text.
 pub(super) fn terminal_width() -> usize {
-    // A scenario of a suite prints through the suite's process.
+    // The output of a suite's child process is printed by its parent.
     if let Some(width) = super::suite::width_of_the_suite() {
         return width;
     }
@@ -156,12 +159,11 @@ pub(super) fn terminal_width() -> usize {
     width.map_or(100, usize::from).max(40)
 }
 
-/// Whether standard error is a terminal.
 pub(super) fn is_stderr_a_terminal() -> bool {
     std::io::stderr().is_terminal()
 }
 
-/// Names what has no verdict, for a format that has no place for it.
+/// Prints a note for each omitted verdict. Used with formats that cannot represent omissions.
 pub(super) fn say_omissions(results: &Results) {
     for sentence in &results.omissions() {
         say(&format!("note: {sentence}"));

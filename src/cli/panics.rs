@@ -1,4 +1,4 @@
-//! Panics: a bug of the program that affects one run must not stop the others.
+//! Catches panics, so that a bug that affects one run does not stop the others.
 //!
 //! Commands with several runs catch the panic of each; any other panic is caught in `main`.
 #![expect(clippy::disallowed_types, reason = "the hook is the process's, and runs are played side by side")]
@@ -14,9 +14,9 @@ use super::out::say;
 static PENDING_MESSAGES: Mutex<Vec<(ThreadId, String)>> = Mutex::new(Vec::new());
 
 /// Removes and returns the message of this thread's panic.
-fn take_message(list: &mut Vec<(ThreadId, String)>) -> Option<String> {
-    let at = list.iter().position(|(thread, _)| *thread == current().id())?;
-    Some(list.swap_remove(at).1)
+fn take_message(pending: &mut Vec<(ThreadId, String)>) -> Option<String> {
+    let index = pending.iter().position(|(thread, _)| *thread == current().id())?;
+    Some(pending.swap_remove(index).1)
 }
 
 /// Installs a panic hook that only stores the message. The code that catches the panic prints it, since it knows the
@@ -24,23 +24,24 @@ fn take_message(list: &mut Vec<(ThreadId, String)>) -> Option<String> {
 pub(super) fn install_hook() {
     set_hook(Box::new(|info| {
         let text = described(info);
-        let mut list = PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
-        // A panic during another one aborts the process and cannot be caught.
-        let second = take_message(&mut list).map(|first| format!("{first}, and then {text}"));
-        list.push((current().id(), text));
-        drop(list);
-        if let Some(text) = second {
+        let mut pending = PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
+        // A panic during unwinding aborts the process and cannot be caught, so it is printed here.
+        let double_panic = take_message(&mut pending).map(|first| format!("{first}, and then {text}"));
+        pending.push((current().id(), text));
+        drop(pending);
+        if let Some(text) = double_panic {
             say(&format!("a bug of the program: {text}"));
         }
     }));
 }
 
+/// Formats a panic's message and source location.
 fn described(info: &PanicHookInfo<'_>) -> String {
     let message = message(info.payload());
     // The location is shortened, since results must not contain paths of this machine.
-    let location = info.location().map(|at| {
-        let file = at.file().rsplit_once("/src/").map_or(at.file(), |(_, file)| file);
-        format!(" ({}:{})", file.trim_start_matches("src/").trim_start_matches("core/"), at.line())
+    let location = info.location().map(|source| {
+        let file = source.file().rsplit_once("/src/").map_or(source.file(), |(_, file)| file);
+        format!(" ({}:{})", file.trim_start_matches("src/").trim_start_matches("core/"), source.line())
     });
     format!("{message}{}", location.unwrap_or_default())
 }
@@ -50,19 +51,19 @@ fn message(payload: &(dyn Any + Send)) -> &str {
     text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }
 
-/// Catches a panic in some work.
+/// Calls `work` and catches any panic.
 ///
 /// # Errors
-/// The message of a panic, and where it was.
+/// Returns the panic's message and source location.
 pub(super) fn caught<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     // A run shares no state, so nothing inconsistent remains.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
         // For a panic in another thread only the message is available.
-        let seen = take_message(&mut PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner));
+        let hook_message = take_message(&mut PENDING_MESSAGES.lock().unwrap_or_else(PoisonError::into_inner));
         let message = message(&*payload);
         // The message of a policy's panic is extended after the hook has seen it, so only the location is taken from
         // the hook.
-        let location = seen.as_ref().and_then(|seen| seen.rfind(" (").map(|at| &seen[at..]));
+        let location = hook_message.as_ref().and_then(|text| text.rfind(" (").map(|start| &text[start..]));
         format!("{message}{}", location.unwrap_or_default())
     })
 }
@@ -74,9 +75,9 @@ mod tests {
     #[test]
     fn a_panic_becomes_its_message() {
         assert_eq!(caught(|| 7), Ok(7));
-        let nothing: Vec<u8> = Vec::new();
-        let wrong = caught(|| nothing[3]).expect_err("there is no fourth");
-        assert!(wrong.contains("index out of bounds"), "{wrong}");
+        let empty: Vec<u8> = Vec::new();
+        let error = caught(|| empty[3]).expect_err("there is no fourth");
+        assert!(error.contains("index out of bounds"), "{error}");
         assert_eq!(caught(|| -> u8 { panic!("{} is believed", 1) }), Err("1 is believed".into()));
     }
 }

@@ -1,4 +1,4 @@
-//! `plot`: figures of results on disk.
+//! The `plot` command: draws figures from stored results.
 
 use std::path::PathBuf;
 
@@ -16,37 +16,39 @@ pub(super) struct PlotArguments {
     /// File format
     #[arg(long, value_enum, default_value_t = ImageFormat::Both)]
     format: ImageFormat,
-    /// Only these figures
+    /// Draw only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// Draw a custom figure of a topic like hints, of a number like 'ops.success in cut of region:ap', or the CDF of 'get.latency'; may be repeated …
+    /// Draw a custom figure of a topic like hints, a metric like 'ops.success in cut of region:ap', or the CDF of
+    /// 'get.latency'; may be repeated
     #[arg(long, value_name = "METRIC")]
     y: Vec<String>,
-    /// … against this axis or number, or `time` [default: the axis with the most values]
+    /// Plot --y against this axis or metric, or `time` [default: the axis with the most values]
     #[arg(long, value_name = "AXIS|METRIC", requires = "y", conflicts_with_all = ["figure", "percentile"])]
     x: Option<String>,
-    /// … with a line for each value on this axis, or for each `region`, `client`, `node` or `window`
+    /// Draw one line per value on this axis, or per `region`, `client`, `node` or `window`
     #[arg(long, value_name = "AXIS")]
     by: Option<String>,
-    /// Show the numbers as `bars`, as a `heatmap` or as a `table`; without --y, `table` has the columns that `sweep` prints, with intervals
+    /// Show the metrics as `bars`, a `heatmap` or a `table`; without --y, `table` has the columns that `sweep` prints,
+    /// with intervals
     #[arg(long, value_name = "KIND", conflicts_with_all = ["figure", "percentile"])]
     kind: Option<String>,
-    /// Divide each number by that of the setting with this value; may be repeated for several axes
+    /// Normalize each metric to the setting with this value; may be repeated for several axes
     #[arg(long, value_name = "AXIS=VALUE", value_parser = super::assignment, conflicts_with = "figure")]
     baseline: Vec<(String, String)>,
-    /// Draw a distribution as its tail on logarithmic axes
+    /// Draw the tail of a distribution on logarithmic axes
     #[arg(long)]
     tail: bool,
-    /// Only what was measured in this window
+    /// Use only the measurements in this window
     #[arg(long, value_name = "NAME")]
     window: Option<String>,
-    /// Only the settings with this value; may be repeated
+    /// Use only the settings with this value; may be repeated
     #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = super::assignment)]
     only: Vec<(String, String)>,
-    /// Percentile of latencies: 50, 99 or 99.9 [default: the highest that is measured well]
+    /// Latency percentile: 50, 99 or 99.9 [default: the highest that is measured reliably]
     #[arg(long, value_name = "P", conflicts_with = "y")]
     percentile: Option<String>,
-    /// Draw the median of the runs, in place of a pooled value or a mean
+    /// Draw the median of the runs instead of a pooled value or a mean
     #[arg(long)]
     medians: bool,
     /// Replace the title of a single figure
@@ -55,7 +57,7 @@ pub(super) struct PlotArguments {
     /// Replace a label; may be repeated
     #[arg(long, value_name = "OLD=NEW")]
     rename: Vec<String>,
-    /// Colour, mark or dashes of a label, like hedged=green,square,dashed; may be repeated
+    /// Colour, marker or dash pattern for a label, like hedged=green,square,dashed; may be repeated
     #[arg(long, value_name = "LABEL=STYLE")]
     style: Vec<String>,
     /// Scale of the horizontal axis, its limits, or both, like linear,0..50
@@ -64,29 +66,29 @@ pub(super) struct PlotArguments {
     /// Scale or limits of the vertical axis, like log,0.01%..100%
     #[arg(long, value_name = "SCALE,A..B")]
     y_axis: Option<String>,
-    /// Add the curves of a table `series,x,y`, or the CSV of `predict`; may be repeated
+    /// Add reference curves from a `series,x,y` table or the CSV output of `predict`; may be repeated
     #[arg(long, value_name = "FILE")]
     reference: Vec<PathBuf>,
-    /// Height on paper [default: what the figure needs]
+    /// Printed height [default: as much as the figure needs]
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     height: Option<f64>,
     #[command(flatten)]
     sheet: SheetArguments,
 }
 
-/// What figures are drawn for.
+/// Options for the size and text of figures.
 #[derive(Clone, Debug, clap::Args)]
 pub(super) struct SheetArguments {
-    /// Width on paper, like 84mm, 3.3in, 240pt or 320px
+    /// Printed width, like 84mm, 3.3in, 240pt or 320px
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     width: Option<f64>,
-    /// Size of the smallest text [default: 9pt, or 7pt with --width; figures from 200mm on have up to 14pt]
+    /// Size of the smallest text [default: 9pt, or 7pt with --width; up to 14pt for widths of 200mm and more]
     #[arg(long, value_name = "LENGTH", value_parser = Layout::length)]
     font_size: Option<f64>,
     /// Omit title and notes, and print them for use in a caption
     #[arg(long)]
     no_title: bool,
-    /// Keep text in SVG files as text, which needs the reader's fonts
+    /// Keep text in SVG files as text, which relies on the viewer's fonts
     #[arg(long)]
     text: bool,
 }
@@ -99,13 +101,13 @@ impl SheetArguments {
 
 /// Draws and writes figures, and prints their paths.
 pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
-    let PlotArguments { directories, out, format, figure, y, x, by, height, sheet, .. } = arguments;
+    let PlotArguments { directories, out, format, figure, y, x, by, height, sheet: layout_args, .. } = arguments;
     let figures = match (&y[..], &figure[..]) {
         ([], []) => FigureChoice::All,
         ([], _) => FigureChoice::Named(figure.clone()),
         _ => FigureChoice::Metrics { y: y.clone(), x: x.clone(), by: by.clone() },
     };
-    let found: Vec<Vec<Results>> = directories.iter().map(Results::open_all).collect::<Result<_, _>>()?;
+    let results: Vec<Vec<Results>> = directories.iter().map(Results::open_all).collect::<Result<_, _>>()?;
     let scope = FigureScope {
         only: arguments.only.clone(),
         percentile: arguments.percentile.clone(),
@@ -125,8 +127,8 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
         references: arguments.reference.iter().map(InputFile::load).collect::<Result<_, _>>()?,
     };
     let options =
-        PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: sheet.layout(*height) };
-    let plots = plot_all(found.iter().flatten(), &options)?;
+        PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: layout_args.layout(*height) };
+    let plots = plot_all(results.iter().flatten(), &options)?;
     for note in &plots.notes {
         say(note);
     }

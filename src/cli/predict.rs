@@ -1,4 +1,4 @@
-//! `predict`: the WARS model for the network of a scenario, compared with simulated runs.
+//! The `predict` command: evaluates the WARS model for a scenario's network, and compares it with simulated runs.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::out::{Stop, print_data, print_styled, terminal_width};
 use super::{assignment, load};
 use crate::{Comparison, PredictOptions, Seeds, parse};
 
-/// The output formats.
+/// The output format of `predict`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum PredictFormat {
     /// Human-readable text
@@ -22,15 +22,15 @@ enum PredictFormat {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct PredictArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file or example name; `-` is standard input
     file: String,
-    /// Trials of the model
+    /// Number of model trials
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = super::count::<u64>(1..=PredictOptions::MAX_TRIALS))]
     trials: u64,
-    /// Seed of the trials; runs use the seeds of the scenario
+    /// Seed for the trials; simulated runs use the scenario's seeds
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = parse::seed)]
     seed: u64,
-    /// Additional times after the ack for the probability of a fresh read
+    /// Additional times after the ack at which to report the probability of a fresh read
     #[arg(long, value_name = "DURATION", value_delimiter = ',', default_value = "1ms,10ms,100ms", value_parser = parse::duration)]
     after: Vec<Duration>,
     /// Predict all R and W up to N
@@ -42,7 +42,7 @@ pub(super) struct PredictArguments {
     /// Predict without simulated runs
     #[arg(long)]
     no_simulation: bool,
-    /// Seeds of the runs: a count, or `first..last`
+    /// Seeds for the simulated runs: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
     /// Number of parallel runs; does not affect the results
@@ -56,7 +56,7 @@ pub(super) struct PredictArguments {
     set: Vec<(String, String)>,
 }
 
-/// Predicts, simulates, compares and prints.
+/// Prints the model's prediction and, unless disabled, its comparison with simulated runs.
 pub(super) fn predict(arguments: &PredictArguments) -> Result<u8, Stop> {
     let PredictArguments { trials, seed, all, .. } = *arguments;
     let comparison = match (arguments.no_simulation, arguments.ladder) {

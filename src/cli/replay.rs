@@ -1,4 +1,4 @@
-//! `replay`: repeats a run, or all runs of stored results.
+//! The `replay` command: repeats one run, or all runs of stored results, and checks their digests.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use crate::{ResultSet, Results, Scenario};
 pub(super) struct ReplayArguments {
     #[command(flatten)]
     which: RunSelector,
-    /// The expected digest
+    /// Expected digest of the run
     #[arg(long, value_name = "HEX", value_parser = digest)]
     expect_digest: Option<u128>,
     /// Simulate the run in two processes and compare them event by event
@@ -27,10 +27,10 @@ pub(super) struct ReplayArguments {
     /// Print all tables and faults, or all differences
     #[arg(long, conflicts_with = "verify")]
     details: bool,
-    /// For the second process of a verification: print one line per event
+    /// Print one line per event; used by the second process of --verify
     #[arg(long, hide = true)]
     stream: bool,
-    /// A seed for the other process alone, so that a test sees a difference
+    /// Use this seed in the second process only, so that tests can provoke a difference
     #[arg(long, value_name = "N", hide = true, requires = "verify")]
     other_seed: Option<u64>,
 }
@@ -41,13 +41,13 @@ fn digest(text: &str) -> Result<u128, ValueError> {
     is_hex.then(|| u128::from_str_radix(digits, 16).ok()).flatten().ok_or(ValueError::NoDigest)
 }
 
-/// Repeats a run.
+/// Replays the selected run, or all runs if the argument names a stored sweep or suite and no run is selected.
 pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
-    let ReplayArguments { which, expect_digest, .. } = arguments;
-    let is_of_one_run = arguments.verify || arguments.stream || expect_digest.is_some() || which.names_a_run();
+    let ReplayArguments { which: selector, expect_digest, .. } = arguments;
+    let is_single_run = arguments.verify || arguments.stream || expect_digest.is_some() || selector.names_a_run();
     let mut omissions = String::new();
-    if !is_of_one_run && load::is_of_results(&which.file) {
-        let set = ResultSet::open(Path::new(&which.file), None)?;
+    if !is_single_run && load::is_of_results(&selector.file) {
+        let set = ResultSet::open(Path::new(&selector.file), None)?;
         for note in &set.notes {
             say(note);
         }
@@ -56,7 +56,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         }
         omissions = set.warnings(terminal_width());
     }
-    let scenario = which.scenario()?;
+    let scenario = selector.scenario()?;
     if arguments.stream {
         return verify::stream(&scenario.trace()?);
     }
@@ -64,11 +64,11 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         let trace = scenario.trace()?;
         let seed = arguments.other_seed.unwrap_or(trace.run().seed);
         let setting = trace.run().setting;
-        let stored = scenario.stored_digest(setting as u32, trace.run().seed)?;
-        let digest = verify::verify(&trace, &Twin { which, text: scenario.source().text(), seed, setting })?;
+        let stored_digest = scenario.stored_digest(setting as u32, trace.run().seed)?;
+        let digest = verify::verify(&trace, &Twin { which: selector, text: scenario.source().text(), seed, setting })?;
         let Some(digest) = digest else { return Ok(BROKEN) };
         let expected = translated(*expect_digest, digest, &scenario)?;
-        return Ok(compare(expected, digest).or_else(|| compare(stored, digest)).unwrap_or(HELD));
+        return Ok(compare(expected, digest).or_else(|| compare(stored_digest, digest)).unwrap_or(HELD));
     }
     let replay = scenario.replay()?;
     let expected = translated(*expect_digest, replay.digest(), &scenario)?;
@@ -85,19 +85,22 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
 fn replay_all(set: &ResultSet, arguments: &ReplayArguments) -> Result<u8, Stop> {
     let scenarios = set.finished.iter().map(load::scenario_of).collect::<Result<Vec<_>, _>>()?;
     let mut replays = set.replays();
-    let mut ended = Ok(());
+    let mut outcome = Ok(());
     for (results, scenario) in set.finished.iter().zip(scenarios) {
         let terminal = Terminal::new(arguments.jobs, Display::Progress);
-        ended = terminal.with(scenario, |scenario| results.reproduce(scenario)).map(|found| replays.add(found));
-        if ended.is_err() {
+        outcome = terminal
+            .with(scenario, |scenario| results.reproduce(scenario))
+            .map(|reproduction| replays.add(reproduction));
+        if outcome.is_err() {
             break;
         }
     }
     print_styled(&replays.screen(arguments.details, terminal_width()))?;
-    ended.map(|()| replays.status().exit_code())
+    outcome.map(|()| replays.status().exit_code())
 }
 
-/// Replaces an expected digest by `digest` if both stand for the same run, and differ only in the hash of large contexts.
+/// Returns `digest` in place of `expected` if both identify the same run and differ only in how large contexts are
+/// hashed.
 fn translated(expected: Option<u128>, digest: u128, scenario: &Scenario) -> Result<Option<u128>, Stop> {
     match expected {
         Some(other) if other != digest && other == scenario.digest_by_other_hash()? => {
@@ -111,7 +114,7 @@ fn translated(expected: Option<u128>, digest: u128, scenario: &Scenario) -> Resu
     }
 }
 
-/// The exit status for a digest that differs from the expected one; `None` otherwise.
+/// Reports a digest that differs from the expected one, and returns the exit status. Returns `None` otherwise.
 fn compare(expected: Option<u128>, digest: u128) -> Option<u8> {
     let expected = expected.filter(|expected| *expected != digest)?;
     say(&format!("the digest is {digest:032x}, expected {expected:032x}"));

@@ -1,4 +1,4 @@
-//! `report`: an HTML page for each result in a directory.
+//! The `report` command: writes an HTML page for each result in a directory, or prints the results as text.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ pub(super) struct ReportArguments {
     /// Also simulate a single run again and write its playback page, linked from the report
     #[arg(long)]
     playback: bool,
-    /// Print the results as the command that made them did, and write no page
+    /// Print the results as the original command did, instead of writing a page
     #[arg(long, conflicts_with_all = ["out", "playback"])]
     text: bool,
     /// With --text, print all settings, tables and reasons
@@ -26,31 +26,31 @@ pub(super) struct ReportArguments {
     show: super::options::Show,
 }
 
-/// Writes the pages and prints their paths. If one fails, none is written.
+/// Writes the pages and prints their paths. If one fails to render, none is written.
 pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
-    let found = Results::open_all(&arguments.directory)?;
-    let found: Vec<Results> =
-        found.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
+    let all_results = Results::open_all(&arguments.directory)?;
+    let all_results: Vec<Results> =
+        all_results.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
     if arguments.text {
-        return found.iter().try_fold(HELD, |_, results| print_text(results, arguments));
+        return all_results.iter().try_fold(HELD, |_, results| print_text(results, arguments));
     }
-    let directories: Vec<&Path> = found.iter().filter_map(Results::path).collect();
-    if arguments.out.is_some() && found.len() > 1 {
+    let directories: Vec<&Path> = all_results.iter().filter_map(Results::path).collect();
+    if arguments.out.is_some() && all_results.len() > 1 {
         let names: Vec<String> = directories.iter().map(|directory| directory.display().to_string()).collect();
         return refuse(format!("--out names one file, and there are several results: {}", names.join(", ")));
     }
     if let Some(out) = &arguments.out {
         crate::protect_files(out, &directories)?;
         crate::protect_scenarios(out)?;
-        found.iter().try_for_each(|results| results.protect_data_from(out))?;
+        all_results.iter().try_for_each(|results| results.protect_data_from(out))?;
     }
-    if arguments.playback && found.iter().all(Results::is_sweep) {
+    if arguments.playback && all_results.iter().all(Results::is_sweep) {
         return refuse(
             "--playback needs the results of a single run; for a run of a sweep, use `dynamo-sim trace --format html`",
         );
     }
     let mut pages = Vec::new();
-    for (results, directory) in found.iter().zip(directories) {
+    for (results, directory) in all_results.iter().zip(directories) {
         let path = arguments.out.clone().unwrap_or_else(|| default_page_path(directory));
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let link = if arguments.playback && !results.is_sweep() { Some(format!("{stem}-playback.html")) } else { None };
@@ -75,8 +75,8 @@ fn print_text(results: &Results, arguments: &ReportArguments) -> Result<u8, Stop
     }
 }
 
-/// The default path of a page: beside the results' directory and named after it, but `report.html` for a directory
-/// `sweep`.
+/// Returns the default path of a page: next to the result directory and named after it, except that a directory named
+/// `sweep` gets `report.html`.
 fn default_page_path(directory: &Path) -> PathBuf {
     // `.` and `..` have no name.
     let directory = match directory.file_name() {
@@ -94,12 +94,15 @@ mod tests {
 
     #[test]
     fn a_page_lies_beside_its_results() {
-        let run = |path: &str| default_page_path(Path::new(path));
-        assert_eq!(run("results/quickstart/run-1"), Path::new("results/quickstart/run-1.html"));
-        assert_eq!(run("results/quickstart/run-1/"), Path::new("results/quickstart/run-1.html"));
-        assert_eq!(run("results/nrw-tradeoff/sweep"), Path::new("results/nrw-tradeoff/report.html"));
-        assert_eq!(run("run-0.5"), Path::new("run-0.5.html"));
-        let here = run(".");
-        assert!(here.is_absolute() && here.extension().is_some_and(|extension| extension == "html"), "{here:?}");
+        let page_path = |path: &str| default_page_path(Path::new(path));
+        assert_eq!(page_path("results/quickstart/run-1"), Path::new("results/quickstart/run-1.html"));
+        assert_eq!(page_path("results/quickstart/run-1/"), Path::new("results/quickstart/run-1.html"));
+        assert_eq!(page_path("results/nrw-tradeoff/sweep"), Path::new("results/nrw-tradeoff/report.html"));
+        assert_eq!(page_path("run-0.5"), Path::new("run-0.5.html"));
+        let current_dir_page = page_path(".");
+        assert!(
+            current_dir_page.is_absolute() && current_dir_page.extension().is_some_and(|extension| extension == "html"),
+            "{current_dir_page:?}"
+        );
     }
 }

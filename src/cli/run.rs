@@ -1,4 +1,4 @@
-//! `run`.
+//! The `run` command: simulates one or more scenarios, each as a single run or as a sweep.
 
 use super::host::{Display, Terminal};
 use super::out::say_omissions;
@@ -47,15 +47,15 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
     {
         out.begin(common.results.force).map_err(Error::from)?;
     }
-    Suite { command: "run", files, format, details: common.details, quiet: common.results.quiet }.run(|file, part| {
+    Suite { command: "run", files, format, details: common.details, quiet: common.results.quiet }.run(|file, task| {
         let scenario = common.scenario(file)?;
         // An invalid scenario still reserves its folder, or a later scenario of the same name would overwrite its
         // results.
         let plan = validated(arguments, file, scenario.clone());
         let folder =
-            part.take_folder(&plan.as_ref().map_or_else(|_| scenario.intended_name(), |plan| plan.name().into()));
+            task.take_folder(&plan.as_ref().map_or_else(|_| scenario.intended_name(), |plan| plan.name().into()));
         let plan = plan?;
-        let in_folder = Common { folder: Some(folder.clone()), ..common.clone() };
+        let suite_options = Common { folder: Some(folder.clone()), ..common.clone() };
         let report = |results: &Results| {
             if let Some(out) = out {
                 out.mark_as_current(&folder).map_err(Error::from)?;
@@ -66,8 +66,8 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
             Ok::<_, Stop>(report)
         };
         match plan.run_count() {
-            1 => report(&*only_run(plan, &in_folder, arguments.chaos)?),
-            _ => report(&*all_runs(plan, &in_folder)?),
+            1 => report(&*only_run(plan, &suite_options, arguments.chaos)?),
+            _ => report(&*all_runs(plan, &suite_options)?),
         }
     })
 }

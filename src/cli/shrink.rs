@@ -1,4 +1,4 @@
-//! `shrink`: reduces a failing run to the smallest scenario with the same failure.
+//! The `shrink` command: reduces a failing run to the smallest scenario with the same failure.
 
 use std::path::PathBuf;
 
@@ -13,10 +13,10 @@ use crate::{Property, ShrinkOptions, parse};
 pub(super) struct ShrinkArguments {
     #[command(flatten)]
     which: RunSelector,
-    /// The violated property, instead of the first broken expectation
+    /// Violated property to preserve [default: the first violated expectation]
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
-    /// Write a regression test: it extends the scenario, fails now, and passes once its cluster is mended
+    /// Write a regression test that extends the scenario, fails now, and passes once its cluster is fixed
     #[arg(long)]
     test: bool,
     /// Maximum number of runs
@@ -25,7 +25,7 @@ pub(super) struct ShrinkArguments {
     /// Number of parallel runs; does not affect the result
     #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
     jobs: Option<u16>,
-    /// Output file, instead of NAME-SEED-PROPERTY.json
+    /// Output file [default: NAME-SEED-PROPERTY.json]
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Overwrite an existing file
@@ -38,16 +38,16 @@ pub(super) struct ShrinkArguments {
 
 /// Shrinks a failing run and writes the scenario.
 pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
-    let ShrinkArguments { which, property, test, budget, jobs, out, force, quiet } = arguments;
+    let ShrinkArguments { which: selector, property, test, budget, jobs, out, force, quiet } = arguments;
     let options = ShrinkOptions { property: *property, budget: *budget, as_test: *test };
-    let (found, files) = Terminal::new(*jobs, Display::Progress)
-        .with(which.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
+    let (counterexample, files) = Terminal::new(*jobs, Display::Progress)
+        .with(selector.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
     let diagram = match files.diagram {
         Ok(path) => format!("its diagram is {}", path.display()),
-        Err(why) => format!("no diagram: {why}"),
+        Err(reason) => format!("no diagram: {reason}"),
     };
     if !quiet {
-        say(&format!("{}; written to {}; {diagram}", found.text(), files.scenario.display()));
+        say(&format!("{}; written to {}; {diagram}", counterexample.text(), files.scenario.display()));
     }
     Ok(HELD)
 }

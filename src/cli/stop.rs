@@ -1,5 +1,5 @@
-//! Signals: the program stops at once, unless a sweep, check, fit or shrink is in progress, which gives its intermediate
-//! results first.
+//! Signal handling. A signal exits the program immediately, unless a sweep, check, fit or shrink is in progress, which
+//! first reports its intermediate results.
 
 #[cfg(unix)]
 use std::sync::atomic::AtomicBool;
@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 use super::out::Stop;
 use super::{INTERRUPTED, apart, suite};
 
-/// A signal stops the program at once.
+/// A signal exits the program immediately.
 const EXIT_ON_SIGNAL: u8 = 0;
 /// A sweep, check, fit, shrink, suite or child process is in progress, so a signal only requests a stop.
 const DEFER_SIGNAL: u8 = 1;
@@ -20,23 +20,24 @@ const GRACE_PERIOD: std::time::Duration = std::time::Duration::from_secs(3);
 
 static STATE: AtomicU8 = AtomicU8::new(EXIT_ON_SIGNAL);
 
-/// The id of the child process that does the work, or 0.
+/// The PID of the child process that does the work, or 0 if there is none.
 static CHILD: AtomicU32 = AtomicU32::new(0);
 
 /// `signal-hook` needs a flag to set. Nothing reads it.
 #[cfg(unix)]
 static UNREAD: AtomicBool = AtomicBool::new(false);
 
-/// Installs the handler for Ctrl-C, SIGTERM and SIGHUP. A file gets its name only when it is complete, and the manifest is
-/// written last, so stopping at any time leaves nothing that looks like results. If no handler can be installed, the
-/// system stops the program.
+/// Installs the handlers for Ctrl-C, SIGTERM and SIGHUP.
+///
+/// A file gets its final name only when it is complete, and the manifest is written last, so exiting at any time leaves
+/// nothing that looks like results. If no handler can be installed, the signal's default action ends the program.
 pub(super) fn install_handlers() {
     #[cfg(not(unix))]
     let _ = ctrlc::set_handler(on_signal);
     #[cfg(unix)]
     {
         let _ = handle_unless_ignored();
-        // A file that grows beyond a limit is an error like a full disk, not the end of the program.
+        // Exceeding the file size limit should be a write error, like a full disk, instead of killing the program.
         let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &UNREAD);
         // If this signal stays ignored, as some supervisors leave it, the exit status of a child is lost.
         let _ = signal_hook::flag::register(signal_hook::consts::SIGCHLD, &UNREAD);
@@ -44,14 +45,14 @@ pub(super) fn install_handlers() {
 }
 
 fn on_signal() {
-    let before = STATE
+    let previous = STATE
         .compare_exchange(DEFER_SIGNAL, STOP_REQUESTED, Ordering::SeqCst, Ordering::SeqCst)
         .unwrap_or_else(|state| state);
-    match before {
+    match previous {
         // On Unix a child gets Ctrl-C from both the terminal and the parent, so only the parent can tell whether it was
-        // pressed twice. Elsewhere nothing is forwarded, and the child counts for itself.
+        // pressed twice. Elsewhere nothing is forwarded, and the child counts the signals itself.
         STOP_REQUESTED if cfg!(unix) && apart::task().is_some() => {}
-        _ if CHILD.load(Ordering::SeqCst) != 0 => signal_child(before == STOP_REQUESTED),
+        _ if CHILD.load(Ordering::SeqCst) != 0 => signal_child(previous == STOP_REQUESTED),
         // A policy in an endless loop never lets its run see the signal. The journal has all finished runs in any case.
         DEFER_SIGNAL if super::load::are_policies_interpreted() => {
             let _ = std::thread::Builder::new().spawn(|| {
@@ -66,9 +67,9 @@ fn on_signal() {
 }
 
 fn exit() -> ! {
-    let stop = Stop { status: INTERRUPTED as u8, why: "interrupted".into() };
-    if !suite::forward_error(&stop) {
-        stop.say();
+    let error = Stop { status: INTERRUPTED as u8, why: "interrupted".into() };
+    if !suite::forward_error(&error) {
+        error.say();
     }
     std::process::exit(INTERRUPTED)
 }
@@ -81,20 +82,21 @@ pub(super) fn forward_signals_to(child: Option<u32>) {
     }
 }
 
-/// Signals the child. It may have inherited a disposition to ignore the usual signals, so a dedicated signal is used.
+/// Asks the child to stop, or kills it if `force` is set. The child may have inherited a disposition to ignore the
+/// usual signals, so the request uses SIGUSR1.
 #[cfg(unix)]
-fn signal_child(at_once: bool) {
+fn signal_child(force: bool) {
     use rustix::process::{Pid, Signal, kill_process};
     if let Some(child) = i32::try_from(CHILD.load(Ordering::SeqCst)).ok().and_then(Pid::from_raw) {
-        let _ = kill_process(child, if at_once { Signal::KILL } else { Signal::USR1 });
+        let _ = kill_process(child, if force { Signal::KILL } else { Signal::USR1 });
     }
 }
 
 /// Does nothing, since Ctrl-C already reaches all processes of the console.
 #[cfg(not(unix))]
-fn signal_child(_at_once: bool) {}
+fn signal_child(_force: bool) {}
 
-/// A signal that the parent has set to be ignored, as `nohup` does, gets no handler.
+/// Installs a handler for each termination signal, unless the parent set it to be ignored, as `nohup` does.
 #[cfg(unix)]
 fn handle_unless_ignored() -> std::io::Result<()> {
     use std::io::Read;
@@ -111,23 +113,23 @@ fn handle_unless_ignored() -> std::io::Result<()> {
             on_signal();
         }
     })?;
-    let usual = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| ignored & bit(*signal) == 0);
-    for signal in usual.chain(apart::task().map(|_| SIGUSR1)) {
+    let termination_signals = [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| ignored & bit(*signal) == 0);
+    for signal in termination_signals.chain(apart::task().map(|_| SIGUSR1)) {
         signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
     }
     Ok(())
 }
 
 /// Sets whether the first signal only requests a stop instead of ending the program.
-pub(super) fn listen(listens: bool) {
-    if listens {
+pub(super) fn listen(deferred: bool) {
+    if deferred {
         let _ = STATE.compare_exchange(EXIT_ON_SIGNAL, DEFER_SIGNAL, Ordering::SeqCst, Ordering::SeqCst);
     } else {
         STATE.store(EXIT_ON_SIGNAL, Ordering::SeqCst);
     }
 }
 
-/// Whether a signal was received.
+/// Returns whether a signal has requested a stop.
 pub(super) fn is_requested() -> bool {
     STATE.load(Ordering::Relaxed) == STOP_REQUESTED
 }

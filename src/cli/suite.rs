@@ -1,7 +1,7 @@
-//! Several scenarios in one command: one after the other, with one report and the worst exit status.
+//! Runs several scenarios sequentially in one command, with a combined report and the worst exit status.
 //!
-//! Each scenario has a process of its own, so neither its memory nor its end concerns the others. That process has the
-//! same arguments, and answers with lines on standard output.
+//! Each scenario runs in its own child process, so neither its memory use nor a crash affects the others. The child
+//! gets the same arguments, and reports back through lines on standard output.
 
 use std::process::{Output, Stdio};
 
@@ -20,9 +20,9 @@ pub(super) struct Suite<'a> {
     pub quiet: bool,
 }
 
-/// The part of a suite that one process does.
+/// The part of a suite that is assigned to one child process.
 pub(super) struct SuiteShard {
-    /// The index of this part's file among the arguments.
+    /// The index of the scenario file among the arguments.
     number: usize,
     /// The width of the suite's output.
     width: usize,
@@ -31,13 +31,14 @@ pub(super) struct SuiteShard {
 }
 
 impl SuiteShard {
+    /// Returns the task of this process, or `None` if it is not the child process of a suite.
     pub fn of_this_process() -> Option<SuiteShard> {
         let task = apart::task()?;
-        let mut words = task.split('/');
+        let mut fields = task.split('/');
         Some(SuiteShard {
-            number: words.next()?.parse().ok()?,
-            width: words.next()?.parse().ok()?,
-            taken: words.map(String::from).collect(),
+            number: fields.next()?.parse().ok()?,
+            width: fields.next()?.parse().ok()?,
+            taken: fields.map(String::from).collect(),
         })
     }
 
@@ -59,33 +60,36 @@ impl SuiteShard {
 }
 
 pub(super) fn width_of_the_suite() -> Option<usize> {
-    SuiteShard::of_this_process().map(|part| part.width)
+    SuiteShard::of_this_process().map(|task| task.width)
 }
 
-fn answer(answer: &ScenarioMessage) {
+fn answer(message: &ScenarioMessage) {
     // If this fails, the suite has ended.
-    let _ = print_data(format!("{MESSAGE_PREFIX}{}\n", answer.line()).as_bytes());
+    let _ = print_data(format!("{MESSAGE_PREFIX}{}\n", message.line()).as_bytes());
 }
 
 /// Forwards an error to the suite. Returns false if this process is not part of a suite.
-pub(super) fn forward_error(stop: &Stop) -> bool {
-    let is_part = SuiteShard::of_this_process().is_some();
-    if is_part {
+pub(super) fn forward_error(error: &Stop) -> bool {
+    let is_child = SuiteShard::of_this_process().is_some();
+    if is_child {
         answer(&ScenarioMessage {
-            exit_status: stop.status,
-            error: Some(stop.why.clone()),
+            exit_status: error.status,
+            error: Some(error.why.clone()),
             ..ScenarioMessage::default()
         });
     }
-    is_part
+    is_child
 }
 
 impl Suite<'_> {
     /// Runs all scenarios. An error ends only its own scenario. An interruption ends the suite, which reports the
     /// finished scenarios.
-    pub fn run(&self, each: impl FnOnce(&str, &SuiteShard) -> Result<ScenarioReport, Stop>) -> Result<u8, Stop> {
-        if let Some(part) = SuiteShard::of_this_process().filter(|part| part.number < self.files.len()) {
-            let report = Some(each(&self.files[part.number], &part)?);
+    pub fn run(
+        &self,
+        run_scenario: impl FnOnce(&str, &SuiteShard) -> Result<ScenarioReport, Stop>,
+    ) -> Result<u8, Stop> {
+        if let Some(task) = SuiteShard::of_this_process().filter(|task| task.number < self.files.len()) {
+            let report = Some(run_scenario(&self.files[task.number], &task)?);
             answer(&ScenarioMessage { report, ..ScenarioMessage::default() });
             return Ok(HELD);
         }
@@ -97,7 +101,7 @@ impl Suite<'_> {
     }
 
     fn all(&self) -> SuiteReport {
-        let mut part = SuiteShard { number: 0, width: terminal_width(), taken: Vec::new() };
+        let mut task = SuiteShard { number: 0, width: terminal_width(), taken: Vec::new() };
         let mut reports = Vec::new();
         let mut is_interrupted = false;
         meter::stop();
@@ -105,20 +109,20 @@ impl Suite<'_> {
         for file in self.files {
             is_interrupted |= stop::is_requested();
             if is_interrupted {
-                let why = "not run, since the suite was interrupted";
-                reports.push(ScenarioReport::of_error(file, self.command, INTERRUPTED as u8, why));
+                let message = "not run, since the suite was interrupted";
+                reports.push(ScenarioReport::of_error(file, self.command, INTERRUPTED as u8, message));
                 continue;
             }
             if is_stderr_a_terminal() && !self.quiet {
-                say(&format!("{} of {}: {file}", part.number + 1, self.files.len()));
+                say(&format!("{} of {}: {file}", task.number + 1, self.files.len()));
             }
-            reports.push(run_in_child(file, &mut part).unwrap_or_else(|Stop { status, why }| {
+            reports.push(run_in_child(file, &mut task).unwrap_or_else(|Stop { status, why: message }| {
                 is_interrupted |= i32::from(status) == INTERRUPTED;
-                let plain = anstream::adapter::strip_str(&why).to_string();
-                say(&if plain.contains(file.as_str()) { why } else { format!("{file}: {why}") });
+                let plain = anstream::adapter::strip_str(&message).to_string();
+                say(&if plain.contains(file.as_str()) { message } else { format!("{file}: {message}") });
                 ScenarioReport::of_error(file, self.command, status, &plain)
             }));
-            part.number += 1;
+            task.number += 1;
         }
         stop::listen(false);
         SuiteReport::new(reports)
@@ -137,22 +141,22 @@ pub(super) fn print(report: &SuiteReport, format: VerdictFormat, details: bool) 
 }
 
 /// Runs a scenario in a child process, and records the folder that the child has reserved.
-fn run_in_child(file: &str, part: &mut SuiteShard) -> Result<ScenarioReport, Stop> {
-    let output = apart::run(&part.task(), Stdio::piped());
-    let printed = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
+fn run_in_child(file: &str, task: &mut SuiteShard) -> Result<ScenarioReport, Stop> {
+    let output = apart::run(&task.task(), Stdio::piped());
+    let stdout = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
     let mut folder = None;
-    let mut ended = None;
-    for line in printed.split_inclusive('\n') {
-        let (other, message) = line.split_once(MESSAGE_PREFIX).unwrap_or((line, ""));
-        print_data(other.as_bytes())?;
-        let answer = ScenarioMessage::of_line(message).unwrap_or_default();
-        let error = answer.error.map(|why| Err(Stop { status: answer.exit_status, why }));
-        folder = folder.or(answer.folder);
-        ended = ended.or(answer.report.map(Ok)).or(error);
+    let mut result = None;
+    for line in stdout.split_inclusive('\n') {
+        let (passthrough, payload) = line.split_once(MESSAGE_PREFIX).unwrap_or((line, ""));
+        print_data(passthrough.as_bytes())?;
+        let reply = ScenarioMessage::of_line(payload).unwrap_or_default();
+        let error = reply.error.map(|text| Err(Stop { status: reply.exit_status, why: text }));
+        folder = folder.or(reply.folder);
+        result = result.or(reply.report.map(Ok)).or(error);
     }
-    let folder = folder.unwrap_or_else(|| part.free_folder(&crate::Scenario::default_name(file)));
-    part.taken.push(folder.to_lowercase());
-    ended.unwrap_or_else(|| match output {
+    let folder = folder.unwrap_or_else(|| task.free_folder(&crate::Scenario::default_name(file)));
+    task.taken.push(folder.to_lowercase());
+    result.unwrap_or_else(|| match output {
         Ok(Output { status, .. }) => Err(apart::termination_cause(status)),
         Err(error) => Err(Stop { status: FAILED, why: format!("cannot start a process for it: {error}") }),
     })

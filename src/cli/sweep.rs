@@ -1,4 +1,6 @@
-//! `sweep`: all settings of a scenario with all seeds, at once, with interruptions, or in shards.
+//! The `sweep` command: simulates all settings of a scenario with all seeds, optionally resuming or in shards.
+//!
+//! `run`, `choose` and `drill` also simulate their sweeps through this module.
 
 use super::out::say_omissions;
 use std::sync::Arc;
@@ -12,7 +14,7 @@ use crate::{Destination, DryRun, Existing, FolderKind, Plan, Scenario, Shard, Sh
 #[derive(Debug, Default, clap::Args)]
 #[command(mut_arg("points", |arg| arg.conflicts_with("shard")))]
 pub(super) struct SweepArguments {
-    /// Scenario file or name of an example; `-` is standard input
+    /// Scenario file or example name; `-` is standard input
     file: String,
     #[command(flatten)]
     common: Common,
@@ -22,21 +24,22 @@ pub(super) struct SweepArguments {
     how: SweepOptions,
     #[command(flatten)]
     bounds: Bounds,
-    /// Add seeds until the main latencies have this relative error, like 2%
+    /// Add seeds until the main latencies reach this relative error, like 2%
     #[arg(long, value_name = "SHARE", value_parser = parse::share, conflicts_with = "shard")]
     precision: Option<f64>,
-    /// Most seeds for a setting with --precision; the default is 200
+    /// Maximum number of seeds per setting with --precision [default: 200]
     #[arg(long, value_name = "SEEDS", requires = "precision", value_parser = crate::parse::count)]
     budget: Option<u64>,
 }
 
-/// What settings are judged, ordered and compared by.
+/// Options that control how settings are checked, ranked and compared.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct Bounds {
-    /// A bound, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
+    /// Bound to meet, like 'get.latency.p999<20ms'; may be repeated, and replaces the scenario's expectations
     #[arg(long, value_name = "BOUND")]
     pub require: Vec<String>,
-    /// Order the settings that meet the bounds by this metric, like 'highest ops.throughput', or along this axis, instead of their cost
+    /// Rank the settings that meet the bounds by this metric, like 'highest ops.throughput', or along this axis,
+    /// instead of by cost
     #[arg(long, value_name = "METRIC|AXIS")]
     pub by: Option<String>,
     #[command(flatten)]
@@ -51,89 +54,92 @@ impl Bounds {
     }
 }
 
-/// Options of sweeps.
+/// Options that control how a sweep is executed.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct SweepOptions {
     /// Print the planned runs and their estimated cost without running them
     #[arg(long, conflicts_with_all = ["resume"])]
     pub dry_run: bool,
-    /// Run only every N-th run, from the I-th on; `merge` joins the shards
+    /// Simulate only every N-th run, starting with the I-th; `merge` combines the shards
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
     /// Resume an interrupted sweep
     #[arg(long, conflicts_with = "force")]
     pub resume: bool,
-    /// For a command that has no `--resume`.
+    /// Resumes an interrupted sweep without being asked. Set by commands that have no `--resume`.
     #[arg(skip)]
     pub resumes_unasked: bool,
-    /// For a dry run of drills: the CPU seconds of a seed.
+    /// The estimated CPU seconds per seed, in a dry run of drills.
     #[arg(skip)]
     pub cost_of_drills: Option<f64>,
-    /// Also write long.csv and slices.csv: a row for each run, window and metric
+    /// Also write long.csv and slices.csv, with one row per run, window and metric
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
     pub long: bool,
 }
 
 /// Runs the sweep of a scenario.
 pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
-    let SweepArguments { file, common, only, how, bounds, precision, budget } = arguments;
-    if how.shard.is_some() && bounds.by.is_some() {
+    let SweepArguments { file, common, only: filter, how: options, bounds, precision, budget } = arguments;
+    if options.shard.is_some() && bounds.by.is_some() {
         return refuse("--by: shards judge nothing; give it to `merge`");
     }
 
-    let scenario = only.apply(bounds.apply(common.scenario(file)?)?)?;
+    let scenario = filter.apply(bounds.apply(common.scenario(file)?)?)?;
     let scenario = precision.iter().copied().fold(scenario, Scenario::precision);
     super::load::warn_if_stored(file, &scenario);
     let plan = budget.iter().copied().fold(scenario, Scenario::budget).validate()?;
-    if how.shard.is_some() && !bounds.show.names.is_empty() && !plan.stores_more() {
+    if options.shard.is_some() && !bounds.show.names.is_empty() && !plan.stores_more() {
         return refuse("--show: shards print no table; give it to `merge`");
     }
-    simulate(plan, common, how)
+    simulate(plan, common, options)
 }
 
-/// The host of a sweep.
+/// Creates the host for a sweep.
 pub(super) fn host(common: &Common) -> Arc<Terminal> {
     Terminal::new(common.jobs.count, Display::Progress)
 }
 
 /// Simulates all runs of a plan and writes their results.
-pub(super) fn simulate(plan: Plan, common: &Common, how: &SweepOptions) -> Result<u8, Stop> {
-    simulate_as(FolderKind::Sweep, plan, common, how)
+pub(super) fn simulate(plan: Plan, common: &Common, options: &SweepOptions) -> Result<u8, Stop> {
+    simulate_as(FolderKind::Sweep, plan, common, options)
 }
 
-/// Simulates all runs of a plan and writes their results. `kind` names the default directory.
-pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, how: &SweepOptions) -> Result<u8, Stop> {
-    if matches!(common.format, Format::Junit | Format::Markdown) && (how.dry_run || how.shard.is_some()) {
+/// Simulates all runs of a plan and writes their results. `kind` determines the default directory.
+pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, options: &SweepOptions) -> Result<u8, Stop> {
+    if matches!(common.format, Format::Junit | Format::Markdown) && (options.dry_run || options.shard.is_some()) {
         return refuse(
             "--format: a dry run or a shard has no verdict to report; give it to the whole sweep or to `merge`",
         );
     }
     let host = host(common);
     let plan = plan.host(host.clone());
-    let kind = match how.shard.map(Shard::pair) {
-        Some((number, of)) => FolderKind::Shard { number, of },
+    let kind = match options.shard.map(Shard::pair) {
+        Some((number, shard_count)) => FolderKind::Shard { number, of: shard_count },
         None => kind,
     };
-    let mut destination = destination(kind, &plan, common, how);
+    let mut destination = destination(kind, &plan, common, options);
     let path = destination.path().to_path_buf();
-    if how.dry_run {
+    if options.dry_run {
         let clock = cpu_clock();
-        let planned =
-            if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
-        let planned = match how.cost_of_drills {
-            Some(cost) => DryRun::of_drills(planned, cost),
-            None => planned,
+        let dry_run = if options.shard.is_some() {
+            plan.dry_run(options.shard, &clock)
+        } else {
+            plan.dry_run_into(destination, &clock)
+        }?;
+        let dry_run = match options.cost_of_drills {
+            Some(cost) => DryRun::of_drills(dry_run, cost),
+            None => dry_run,
         };
         return match common.format {
-            Format::Json => print_data(planned.json(&path).as_bytes()),
-            _ => print_styled(&planned.text(&path)),
+            Format::Json => print_data(dry_run.json(&path).as_bytes()),
+            _ => print_styled(&dry_run.text(&path)),
         };
     }
-    let Some(shard) = how.shard else { return print(&simulate_unsharded(plan, destination, common)?, common) };
+    let Some(shard) = options.shard else { return print(&simulate_unsharded(plan, destination, common)?, common) };
     probe_policies(&plan, &host, &mut destination)?;
     let result = host.end(plan.shard_into(shard, destination))?;
     let ShardResult { runs, failed, was_complete } = result;
-    let (number, of) = shard.pair();
+    let (number, shard_count) = shard.pair();
     let path = path.display();
     if was_complete && failed > 0 {
         say(&format!("{path} is complete, but the program failed in {failed} of {runs} runs"));
@@ -141,16 +147,17 @@ pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, how: &S
         say(&format!("{path} is complete"));
     } else if !common.results.quiet {
         say(&format!(
-            "shard {number} of {of}: {runs} runs in {path}; `merge` joins the {of} shards and checks the expectations"
+            "shard {number} of {shard_count}: {runs} runs in {path}; `merge` joins the {shard_count} shards and checks the expectations"
         ));
     }
     Ok(result.status().exit_code())
 }
 
-pub(super) fn destination(kind: FolderKind, plan: &Plan, common: &Common, how: &SweepOptions) -> Destination {
-    let mut destination = common.destination(plan, kind, how.resume).long_table(how.long);
-    destination.resumes_unasked = how.resumes_unasked;
-    let resumes = how.resume || how.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
+pub(super) fn destination(kind: FolderKind, plan: &Plan, common: &Common, options: &SweepOptions) -> Destination {
+    let mut destination = common.destination(plan, kind, options.resume).long_table(options.long);
+    destination.resumes_unasked = options.resumes_unasked;
+    let resumes =
+        options.resume || options.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
     if resumes { destination.existing(Existing::Resume) } else { destination }
 }
 
@@ -167,7 +174,7 @@ pub(super) fn simulate_unsharded(plan: Plan, mut destination: Destination, commo
     Ok(sweep)
 }
 
-/// Makes sure that interpreted policies give the same run twice.
+/// Checks that interpreted policies are deterministic by simulating some runs twice.
 fn probe_policies(plan: &Plan, host: &Terminal, destination: &mut Destination) -> Result<(), Stop> {
     if super::load::are_policies_interpreted() {
         destination.has_spot_checks = true;
@@ -181,7 +188,7 @@ fn probe_policies(plan: &Plan, host: &Terminal, destination: &mut Destination) -
     Ok(())
 }
 
-/// A clock of the process's CPU seconds, which other work on the machine does not affect.
+/// Returns a clock of the process's CPU seconds, which other work on the machine does not affect.
 #[cfg(unix)]
 pub(super) fn cpu_clock() -> impl Fn() -> f64 {
     || {

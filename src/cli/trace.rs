@@ -1,4 +1,4 @@
-//! `trace`: the events of a single run, as lines, figures, a page, or files for other programs.
+//! The `trace` command: outputs the events of a single run as lines, a diagram, a playback page, or an export.
 
 use std::io::{IsTerminal, Write};
 use std::ops::ControlFlow;
@@ -13,10 +13,11 @@ use super::plot::SheetArguments;
 use super::{HELD, assignment, load};
 use crate::{EventKind, Finds, Layout, PlaybackOptions, Scenario, Seeds, Trace, TraceFormat, parse};
 
-/// One run of a scenario.
+/// Options that select one run of a scenario.
 #[derive(Debug, clap::Args)]
 pub(super) struct RunSelector {
-    /// Scenario file, name of an example or directory of results; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
+    /// Scenario file, example name or result directory; `-` is standard input. With --chaos, the default is the
+    /// built-in profile of `check`
     #[arg(
         required_unless_present = "chaos",
         default_value_if("chaos", "true", Scenario::PROFILE),
@@ -24,16 +25,16 @@ pub(super) struct RunSelector {
         hide_default_value = true
     )]
     pub file: String,
-    /// Use the random faults and settings that `check` draws for this seed
+    /// Use the random faults and settings that `check` generates for this seed
     #[arg(long)]
     pub chaos: bool,
-    /// The seed, instead of the scenario's first
+    /// Seed of the run [default: the scenario's first seed]
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
-    /// The setting of the sweep, counted from 0
+    /// Index of the setting in the sweep, starting at 0
     #[arg(long, value_name = "N", value_parser = super::count::<u32>(0..=u32::MAX.into()))]
     setting: Option<u32>,
-    /// The setting with this value on an axis; may be repeated
+    /// Select the setting with this value on an axis; may be repeated
     #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = assignment)]
     place: Vec<(String, String)>,
     /// Override a field; may be repeated
@@ -41,7 +42,7 @@ pub(super) struct RunSelector {
     pub set: Vec<(String, String)>,
 }
 
-/// How a trace is printed.
+/// The output format of `trace`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Form {
     /// Human-readable text
@@ -58,9 +59,9 @@ enum Form {
     Mermaid,
     /// Trace events for ui.perfetto.dev
     Perfetto,
-    /// The history of the operations for Jepsen's tools
+    /// The operation history, for Jepsen's tools
     Edn,
-    /// A row for each operation
+    /// One row per operation
     Csv,
 }
 
@@ -75,19 +76,19 @@ pub(super) struct TraceArguments {
     /// Only events of this node; may be repeated
     #[arg(long, value_name = "NODE")]
     node: Vec<String>,
-    /// Only this operation: a step's name, or an id like `users/2#17`; may be repeated
+    /// Only this operation: a step name, or an ID like `users/2#17`; may be repeated
     #[arg(long, value_name = "OP")]
     op: Vec<String>,
-    /// From this virtual time on, like `1500ms`
+    /// Start at this virtual time, like `1500ms`
     #[arg(long, value_name = "TIME", value_parser = parse::duration)]
     from: Option<Duration>,
-    /// Up to this virtual time
+    /// End at this virtual time
     #[arg(long, value_name = "TIME", value_parser = parse::duration)]
     to: Option<Duration>,
     /// Only lines of these kinds
     #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = parse::event_kind)]
     kind: Vec<EventKind>,
-    /// Also the background (gossip, probes, anti-entropy, transfer) and each message's arrival
+    /// Include background activity (gossip, probes, anti-entropy, transfer) and each message's arrival
     #[arg(long)]
     all: bool,
     /// Format of standard output
@@ -99,7 +100,7 @@ pub(super) struct TraceArguments {
     export: ExportArguments,
 }
 
-/// Operations that a reader looks for.
+/// Options that search the run for notable operations.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Find operations")]
 struct FindArguments {
@@ -120,11 +121,11 @@ struct FindArguments {
     slowest: Option<u32>,
 }
 
-/// Where figures and files go, and what figures are drawn for.
+/// The output path and figure layout.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Figures and files")]
 struct ExportArguments {
-    /// Output file, instead of standard output; not for text and json. The default for html is NAME-SEED.html
+    /// Write to this file instead of standard output; not for text and json. The default for html is NAME-SEED.html
     #[arg(short, long, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -132,7 +133,7 @@ struct ExportArguments {
 }
 
 impl RunSelector {
-    /// Whether any option chooses a run, or changes it.
+    /// Returns whether any option selects or modifies a run.
     pub fn names_a_run(&self) -> bool {
         self.seed.is_some() || self.setting.is_some() || self.chaos || !self.place.is_empty() || !self.set.is_empty()
     }
@@ -142,9 +143,9 @@ impl RunSelector {
             Some(_) if self.chaos || !self.set.is_empty() => {
                 return refuse("--set and --chaos would change the stored run; give them with a scenario file");
             }
-            Some(stored) => match self.seed {
-                Some(seed) => stored.seed(seed),
-                None => stored,
+            Some(stored_scenario) => match self.seed {
+                Some(seed) => stored_scenario.seed(seed),
+                None => stored_scenario,
             },
             None => {
                 load::open(&self.file, &self.set, self.seed.map(|seed| Seeds::Range(seed, seed)))?.chaos(self.chaos)
@@ -159,11 +160,12 @@ impl RunSelector {
         Ok(scenario.host(Terminal::new(None, Display::Time)))
     }
 
-    /// As [`RunSelector::scenario`], but of stored results without a seed, the first run that has failed.
+    /// Like [`RunSelector::scenario`], but selects the first failing run of stored results unless `--seed` or `--where`
+    /// is given.
     pub fn failing_scenario(&self) -> Result<Scenario, Stop> {
         let scenario = self.scenario()?;
-        let is_open = self.seed.is_none() && self.place.is_empty() && load::stored(&self.file)?.is_some();
-        let results = if is_open { crate::Results::open(&self.file).ok() } else { None };
+        let is_unspecified = self.seed.is_none() && self.place.is_empty() && load::stored(&self.file)?.is_some();
+        let results = if is_unspecified { crate::Results::open(&self.file).ok() } else { None };
         Ok(match results.and_then(|results| results.first_failing_run(self.setting)) {
             Some((setting, seed)) => scenario.setting(setting).seed(seed),
             None => scenario,
@@ -181,7 +183,8 @@ impl FindArguments {
 
 /// Prints a run event by event.
 pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
-    let TraceArguments { which, key, node, op, from, to, kind, all, format, find_arguments, export } = arguments;
+    let TraceArguments { which: selector, key, node, op, from, to, kind, all, format, find_arguments, export } =
+        arguments;
     let layout = export.sheet.layout(None);
     if layout != Layout::default() && !matches!(format, Form::Svg | Form::Png) {
         return refuse("--width, --font-size, --no-title and --text apply only to --format svg and png");
@@ -203,7 +206,7 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
         Form::Edn => TraceFormat::Edn,
         Form::Csv => TraceFormat::Csv,
     };
-    let scenario = which.scenario()?;
+    let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
         scenario.protect_from(out)?;
         crate::protect_scenarios(out)?;
@@ -218,12 +221,12 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
     if let Some(finds) = find_arguments.finds() {
         let first_only = matches!(format, TraceFormat::Svg | TraceFormat::Png | TraceFormat::Mermaid);
         trace.prepare_for(format);
-        let found = trace.find(&Finds { first_only, ..finds })?;
-        let is_narrowed = from.is_some() || to.is_some() || !key.is_empty();
-        let scope = if is_narrowed { "among the chosen keys and times" } else { "in this run" };
-        let none = format!("there is no such operation {scope}");
-        say(&format!("{name}: {}", found.as_deref().unwrap_or(&none)));
-        if found.is_none() {
+        let summary = trace.find(&Finds { first_only, ..finds })?;
+        let is_filtered = from.is_some() || to.is_some() || !key.is_empty();
+        let scope = if is_filtered { "among the chosen keys and times" } else { "in this run" };
+        let not_found_message = format!("there is no such operation {scope}");
+        say(&format!("{name}: {}", summary.as_deref().unwrap_or(&not_found_message)));
+        if summary.is_none() {
             return Ok(HELD);
         }
     }
@@ -237,20 +240,20 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
 fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, Stop> {
     super::meter::stop_if(&std::io::stdout());
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
-    let mut last = None;
-    trace.for_each_line(json, |line| match last.insert(writeln!(out, "{line}")) {
+    let mut last_write = None;
+    trace.for_each_line(json, |line| match last_write.insert(writeln!(out, "{line}")) {
         Ok(()) => ControlFlow::Continue(()),
         Err(_) => ControlFlow::Break(()),
     })?;
-    if last.is_none() {
+    if last_write.is_none() {
         say(&format!("{name}: nothing of that kind happens in this run"));
     }
-    status_after_write(last.unwrap_or(Ok(())).and_then(|()| out.flush()))
+    status_after_write(last_write.unwrap_or(Ok(())).and_then(|()| out.flush()))
 }
 
 /// Writes the page that animates the run, and prints its path.
 fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
-    let TraceArguments { which, key, node, op, from, to, kind, all, find_arguments, export, .. } = arguments;
+    let TraceArguments { which: selector, key, node, op, from, to, kind, all, find_arguments, export, .. } = arguments;
     let filters =
         [("--node", !node.is_empty()), ("--op", !op.is_empty()), ("--kind", !kind.is_empty()), ("--all", *all)];
     if let Some((name, _)) = filters.iter().find(|(_, is_given)| *is_given) {
@@ -264,7 +267,7 @@ fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
     if key.len() > 1 {
         return refuse("a page opens with one --key; others are chosen there");
     }
-    let scenario = which.scenario()?;
+    let scenario = selector.scenario()?;
     if let Some(out) = &export.out {
         scenario.protect_from(out)?;
         crate::protect_scenarios(out)?;

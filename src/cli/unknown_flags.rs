@@ -1,10 +1,10 @@
-//! Tips for an unknown flag that names a field of the scenario or a format.
+//! Suggests the right option for an unknown flag that names a scenario field or an output format.
 
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// Replaces the tips of clap, which knows only similar spellings, if the flag has a meaning here.
+/// Replaces clap's suggestions, which only cover similar spellings, if the flag names a field or a format.
 pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, arguments: &[OsString]) -> clap::Error {
     let arguments: Vec<_> = arguments.iter().skip(1).filter_map(|argument| argument.to_str()).collect();
     if let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
@@ -21,23 +21,24 @@ pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, argument
 
 fn option_meant(flag: &str, command: &clap::Command, arguments: &[&str]) -> Option<String> {
     let name = flag.strip_prefix('-')?.trim_start_matches('-');
-    let option = |long: &str| {
+    let find_option = |long: &str| {
         command.get_arguments().find(|argument| argument.get_long() == Some(long) && !argument.is_hide_set())
     };
-    if option("format")
+    if find_option("format")
         .is_some_and(|format| format.get_possible_values().iter().any(|value| value.matches(name, false)))
     {
         return Some(format!("--format {name}"));
     }
-    // `--seed` for `--seeds` is a slip of the pen, although there is such a field.
+    // Treat `--seed` as a typo for `--seeds`, although a field of that name exists.
     let mut flags = command.get_arguments().filter_map(clap::Arg::get_long);
     if flags.any(|known| strsim::damerau_levenshtein(known, name) <= usize::from(name.len() > 3)) {
         return None;
     }
-    let path = option("set").and_then(|_| crate::field_meant(&name.replace('-', "_")))?;
-    let joined = arguments.iter().find_map(|argument| argument.strip_prefix(flag)?.strip_prefix('='));
-    let next = arguments.iter().skip_while(|argument| **argument != flag).nth(1).filter(|next| !next.starts_with('-'));
-    let value = joined.or(next.copied()).unwrap_or("VALUE");
-    let is_list = value.contains(',') && !value.contains(['{', '[']) && option("axis").is_some();
+    let path = find_option("set").and_then(|_| crate::field_meant(&name.replace('-', "_")))?;
+    let inline_value = arguments.iter().find_map(|argument| argument.strip_prefix(flag)?.strip_prefix('='));
+    let next_argument =
+        arguments.iter().skip_while(|argument| **argument != flag).nth(1).filter(|next| !next.starts_with('-'));
+    let value = inline_value.or(next_argument.copied()).unwrap_or("VALUE");
+    let is_list = value.contains(',') && !value.contains(['{', '[']) && find_option("axis").is_some();
     Some(format!("--{} {path}={value}", if is_list { "axis" } else { "set" }))
 }

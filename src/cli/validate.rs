@@ -1,12 +1,12 @@
-//! `validate`.
+//! The `validate` command: reports the errors and notices of scenario files.
 
 use super::out::{Stop, print_data, say};
 use super::{HELD, load};
 use crate::pluralize;
 
 /// Checks a scenario without simulating it.
-pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
-    let scenario = load::open(file, set, None)?;
+pub(super) fn validate(file: &str, overrides: &[(String, String)], expand: bool) -> Result<u8, Stop> {
+    let scenario = load::open(file, overrides, None)?;
     let plan = scenario.validate()?;
     if expand {
         print_data(scenario.expanded()?.as_bytes())?;

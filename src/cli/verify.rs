@@ -1,7 +1,7 @@
 //! `replay --verify`: simulates the same run in this process and in another, and compares them event by event.
 //!
-//! The other process prints one line for each event: its number, the digest so far, and its trace. A full pipe makes it
-//! wait; a closed one ends it.
+//! The other process prints one line per event: its number, the digest so far, and its trace. It blocks while the pipe
+//! is full, and exits when the pipe is closed.
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
@@ -24,7 +24,7 @@ pub(super) fn launch_with(launcher: (OsString, Vec<OsString>)) {
     LAUNCHER.get_or_init(|| launcher);
 }
 
-/// A command that starts this program.
+/// Returns a command that starts this program, through the launcher if there is one.
 fn this_program() -> io::Result<Command> {
     let Some((executable, arguments)) = LAUNCHER.get() else { return super::apart::this_executable() };
     let mut command = Command::new(executable);
@@ -32,23 +32,24 @@ fn this_program() -> io::Result<Command> {
     Ok(command)
 }
 
-/// The description of the run that the other process repeats.
+/// The run that the other process must repeat.
 pub(super) struct Twin<'a> {
     pub which: &'a RunSelector,
-    /// The text of the scenario, which is passed on because standard input can be read only once.
+    /// The scenario's text, which is piped to the other process because standard input can be read only once.
     pub text: &'a str,
     pub seed: u64,
     pub setting: usize,
 }
 
-/// Simulates a run and passes on one line for each event, until `each` fails. Returns the number of events and the
+/// Simulates a run and calls `on_line` with one line per event, until it fails. Returns the number of events and the
 /// digest.
-fn simulate<E>(trace: &Trace, mut each: impl FnMut(&str) -> Result<(), E>) -> Result<(u64, u128), E> {
-    trace
-        .step_through(|events, digest, lines| each(&format!("{events}\t{digest:032x}\t{}", lines.join(LINE_SEPARATOR))))
+fn simulate<E>(trace: &Trace, mut on_line: impl FnMut(&str) -> Result<(), E>) -> Result<(u64, u128), E> {
+    trace.step_through(|events, digest, lines| {
+        on_line(&format!("{events}\t{digest:032x}\t{}", lines.join(LINE_SEPARATOR)))
+    })
 }
 
-/// The work of the other process: prints one line for each event.
+/// Prints one line per event. This is the entry point of the other process.
 pub(super) fn stream(trace: &Trace) -> Result<u8, Stop> {
     super::meter::stop();
     let mut out = BufWriter::new(io::stdout().lock());
@@ -91,47 +92,48 @@ impl Twin<'_> {
     }
 }
 
-/// Simulates a run and compares it with the other process. Returns the digest if both are equal.
-pub(super) fn verify(trace: &Trace, twin: &Twin<'_>) -> Result<Option<u128>, Stop> {
-    let broken = |error: io::Error| Stop { status: NO_OUTPUT, why: format!("the second process: {error}") };
-    let (mut other, mut output) = twin.start().map_err(broken)?;
-    let mut theirs = String::new();
+/// Simulates a run and compares it with the other process. Returns the digest if the runs are identical.
+pub(super) fn verify(trace: &Trace, reference: &Twin<'_>) -> Result<Option<u128>, Stop> {
+    let child_error = |error: io::Error| Stop { status: NO_OUTPUT, why: format!("the second process: {error}") };
+    let (mut child, mut output) = reference.start().map_err(child_error)?;
+    let mut remote = String::new();
     // The closure fails at the first difference, or if the other process gives no line to compare with.
-    let compared = simulate(trace, |mine| {
-        theirs.clear();
-        output.read_line(&mut theirs).map_err(Err)?;
-        let theirs = theirs.trim_end_matches('\n');
-        if theirs == mine { Ok(()) } else { Err(Ok(difference(mine, theirs))) }
+    let result = simulate(trace, |local| {
+        remote.clear();
+        output.read_line(&mut remote).map_err(Err)?;
+        let remote = remote.trim_end_matches('\n');
+        if remote == local { Ok(()) } else { Err(Ok(difference(local, remote))) }
     });
-    let (text, digest) = match compared {
+    let (text, digest) = match result {
         Ok((events, digest)) => {
             // The child's last line has been read, so it is about to exit.
-            if let Err(error) = other.0.wait() {
-                say(&broken(error).why);
+            if let Err(error) = child.0.wait() {
+                say(&child_error(error).why);
             }
             (format!("two processes, {events} events, the same run: digest {digest:032x}\n"), Some(digest))
         }
-        Err(apart) => (apart.map_err(broken)?, None),
+        Err(mismatch) => (mismatch.map_err(child_error)?, None),
     };
     print_data(text.as_bytes())?;
     Ok(digest)
 }
 
 /// Describes the first difference.
-fn difference(mine: &str, theirs: &str) -> String {
-    let event = mine.split('\t').next().unwrap_or_default();
-    let [mine, theirs] = [mine, theirs].map(PrintedEvent::parse);
-    let index = match (&mine, &theirs) {
-        (Some(mine), Some(theirs)) => mine.first_different_line(theirs),
+fn difference(local: &str, remote: &str) -> String {
+    let event = local.split('\t').next().unwrap_or_default();
+    let [local, remote] = [local, remote].map(PrintedEvent::parse);
+    let index = match (&local, &remote) {
+        (Some(local), Some(remote)) => local.first_different_line(remote),
         _ => 0,
     };
-    let [here, there] = [mine, theirs].map(|side| match side {
+    let [here, there] = [local, remote].map(|side| match side {
         Some(printed) => printed.describe_line(index),
         None => "the run ended early".into(),
     });
     format!("the runs first differ at event {event}\n  here:  {here}\n  there: {there}\n")
 }
 
+/// An event parsed from a line of the stream.
 struct PrintedEvent<'a> {
     number: &'a str,
     digest: &'a str,
@@ -145,7 +147,7 @@ impl PrintedEvent<'_> {
         Some(PrintedEvent { number, digest, lines: lines.split(LINE_SEPARATOR).collect() })
     }
 
-    /// 0 if only the digests differ.
+    /// Returns the index of the first line that differs, or 0 if only the digests differ.
     fn first_different_line(&self, other: &PrintedEvent<'_>) -> usize {
         let count = self.lines.len().max(other.lines.len());
         (0..count).find(|index| self.lines.get(*index) != other.lines.get(*index)).unwrap_or(0)

@@ -1,16 +1,16 @@
-//! Does for paths what the shells of Windows leave to the program: it expands `*` and `?`, and removes single quotes.
+//! Expands `*` and `?` and removes single quotes in path arguments, which Windows shells leave to the program.
 
 use std::ffi::OsString;
 use std::path::{Component, Path};
 
-/// Replaces each positional argument that names no file by the paths that it stands for, if there are any.
+/// Replaces each positional argument that is not an existing path with the paths that it matches, if there are any.
 pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &clap::ArgMatches) -> Vec<OsString> {
     let mut positionals = Vec::new();
-    if let Some((name, given)) = matches.subcommand()
+    if let Some((name, sub_matches)) = matches.subcommand()
         && let Some(command) = program.find_subcommand(name)
     {
         for positional in command.get_positionals() {
-            positionals.extend(given.get_raw(positional.get_id().as_str()).unwrap_or_default());
+            positionals.extend(sub_matches.get_raw(positional.get_id().as_str()).unwrap_or_default());
         }
     }
 
@@ -29,25 +29,25 @@ pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &
     expanded
 }
 
-/// In alphabetical order.
+/// Returns the paths that match `argument`, in alphabetical order. Returns none if it is itself an existing path.
 fn paths_meant_by(argument: &str) -> Vec<OsString> {
     if Path::new(argument).exists() {
         return Vec::new();
     }
     let unquoted = argument.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
-    // Brackets are common in names on Windows, and no wildcard there.
+    // Brackets are common in Windows file names, and are not wildcards there.
     let pattern = unquoted.unwrap_or(argument).replace('[', "[[]");
     let options = glob::MatchOptions {
         case_sensitive: !cfg!(windows),
         require_literal_separator: true,
-        // The crate's own rule for hidden files panics at a name that is not UTF-8.
+        // The `glob` crate's own handling of hidden files panics on names that are not UTF-8.
         require_literal_leading_dot: false,
     };
-    let Ok(found) = glob::glob_with(&pattern, options) else { return Vec::new() };
+    let Ok(entries) = glob::glob_with(&pattern, options) else { return Vec::new() };
 
     let mut paths = Vec::new();
-    for entry in found {
-        // The command then reports a directory that cannot be read.
+    for entry in entries {
+        // Keep an unreadable directory, so that the command reports it.
         let path = entry.unwrap_or_else(|error| error.path().into());
         // Each leading dot in the pattern matches one hidden name, so any further one was matched by a wildcard.
         if count_hidden_names(&path) > count_hidden_names(Path::new(&pattern)) {

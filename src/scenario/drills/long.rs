@@ -1,4 +1,4 @@
-//! The drills that depend on the real size of the data. Drills that last hours run on a sample.
+//! Drills that depend on the real size of the data. Those that last hours run on a sample.
 
 use serde_json::{Value as Json, json};
 
@@ -12,15 +12,15 @@ use crate::scenario::build::sample::{value_size, write_share};
 use crate::scenario::rules::unsampled_keys;
 use crate::scenario::spec::{Arrival, ClientGroup, Ring};
 
-/// The keys that a sample should have, so that the share of a node is right within some percent.
+/// The target number of keys in a sample, so that a node's share is accurate to a few percent.
 const KEYS_WANTED: f64 = 1_000.0;
-/// The most operations that a drill simulates to cover enough keys. The count matters for how long hints take after an
-/// outage, but little for a membership change.
+/// The maximum number of operations that a drill simulates to cover enough keys. The count matters for how long hints
+/// take after an outage, but little for a membership change.
 const OPERATIONS_OF_OUTAGE: f64 = 1e6;
 const OPERATIONS_OF_CHANGE: f64 = 1e5;
-/// Simulated operations while data moves or a node is down.
+/// The target number of simulated operations while data moves or a node is down.
 const OPERATIONS: f64 = 20_000.0;
-/// The longest time that the load waits for a recovery, in seconds.
+/// The maximum time that the load waits for recovery, in seconds.
 const RECOVERY_WAIT_MAX: f64 = 7.0 * 86_400.0;
 
 fn seconds(seconds: f64) -> Span {
@@ -39,7 +39,7 @@ fn bulk(subject: &Subject<'_>) -> StreamingConfig {
     }
 }
 
-/// The seconds that a single source would need to stream all the victim's data.
+/// Returns the seconds that a single source would need to stream all of the victim's data.
 fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
     let data = data(subject)?;
     let limit = bulk(subject).max_rate(subject.config.network.bandwidth);
@@ -50,27 +50,33 @@ fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
     Ok(data * subject.share / rate.ok_or("without `cluster.transfer.throttle`")?)
 }
 
-/// The seconds that a single node would need to deliver all hints of an outage of this length; `None` without a
-/// throttle.
+/// Returns the seconds that a single node would need to deliver all hints after an outage of `outage` seconds, or
+/// `None` if hints are not throttled.
 fn time_to_replay(subject: &Subject<'_>, outage: f64) -> Option<f64> {
     let Some(hints) = subject.config.node.hints else { return Some(0.0) };
-    let written = |(group, rate): (&ClientGroup, &f64)| rate * write_share(group) * value_size(group, subject.files);
-    let written: f64 = subject.spec.clients.iter().zip(&subject.rates).map(written).sum();
-    let hinted = hints.window.map_or(outage, |window| outage.min(window.as_secs()));
-    let shares = if hints.throttle_is_shared { subject.members().count().max(2) - 1 } else { 1 };
-    Some(written * subject.share * hinted / hints.throttle? * shares as f64)
+    let bytes_per_second =
+        |(group, rate): (&ClientGroup, &f64)| rate * write_share(group) * value_size(group, subject.files);
+    let bytes_per_second: f64 = subject.spec.clients.iter().zip(&subject.rates).map(bytes_per_second).sum();
+    let hinted_secs = hints.window.map_or(outage, |window| outage.min(window.as_secs()));
+    let throttle_divisor = if hints.throttle_is_shared { subject.members().count().max(2) - 1 } else { 1 };
+    Some(bytes_per_second * subject.share * hinted_secs / hints.throttle? * throttle_divisor as f64)
 }
 
-/// The durations of a drill in seconds: the expected length of its fault or change, its expected recovery, and an upper
-/// bound on both.
+/// The durations of a drill in seconds: the expected length of its fault or change, its expected recovery time, and an
+/// upper bound on their sum.
 struct Times {
     busy: f64,
     recovery: f64,
     at_most: f64,
 }
 
-/// Completes a drill's fields with a `sample` that keeps it to about `operations_max` simulated operations.
-fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f64) -> Result<DrillCase, &'static str> {
+/// Completes a drill's overrides with a `sample` that limits it to about `max_operations` simulated operations.
+fn sampled(
+    subject: &Subject<'_>,
+    mut overrides: Json,
+    times: Times,
+    max_operations: f64,
+) -> Result<DrillCase, &'static str> {
     if times.busy > super::LENGTH_MAX.as_secs() {
         return Err("it would take more than 30 d");
     }
@@ -80,21 +86,21 @@ fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f
             return Err("traces, named keys and `latest` cannot be sampled");
         }
         if let Arrival::Closed(_) = group.arrival {
-            set[format!("clients.{}.arrival", group.name)] = json!({ "open": { "rate": format!("{rate}/s") } });
+            overrides[format!("clients.{}.arrival", group.name)] = json!({ "open": { "rate": format!("{rate}/s") } });
         }
     }
     let keys = clients.iter().filter_map(|group| group.keys.count()).max().map_or(f64::INFINITY, f64::from);
-    let lasts = (times.busy + times.recovery).min(RECOVERY_WAIT_MAX + times.busy);
-    let busy = subject.rate() * times.busy;
-    let all = subject.rate() * lasts;
-    let sample = (busy / OPERATIONS).min(keys / KEYS_WANTED).max(all / operations_max);
+    let duration = (times.busy + times.recovery).min(RECOVERY_WAIT_MAX + times.busy);
+    let active_operations = subject.rate() * times.busy;
+    let total_operations = subject.rate() * duration;
+    let sample = (active_operations / OPERATIONS).min(keys / KEYS_WANTED).max(total_operations / max_operations);
     // A sample of 1 would simulate every round of gossip, and put all of `cluster.data` into the keys of the file.
     let sample = round_significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
     let at_most = (times.at_most + 3_600.0).min(RECOVERY_WAIT_MAX + times.busy);
-    set["sample"] = json!(sample);
-    set["duration"] = until_recovered(START + seconds((at_most.min(1e9) / 3_600.0).ceil() * 3_600.0));
-    set["measure.bucket"] = span(seconds(round_significant(lasts.min(1e9) / 100.0, 1)));
-    Ok(DrillCase { set, lasts: seconds(lasts.min(1e9)), sample })
+    overrides["sample"] = json!(sample);
+    overrides["duration"] = until_recovered(START + seconds((at_most.min(1e9) / 3_600.0).ceil() * 3_600.0));
+    overrides["measure.bucket"] = span(seconds(round_significant(duration.min(1e9) / 100.0, 1)));
+    Ok(DrillCase { set: overrides, lasts: seconds(duration.min(1e9)), sample })
 }
 
 fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
@@ -105,32 +111,32 @@ fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
     if partitions.is_some_and(|count| count <= subject.members().count()) {
         return Err("the ring has no partition for a further node");
     }
-    let (mut set, name) = with_spare(subject, true);
-    set["script"] = json!([{ "name": "change", "at": span(START), "join": { "node": name } }]);
-    Ok(set)
+    let (mut overrides, name) = with_spare(subject, true);
+    overrides["script"] = json!([{ "name": "change", "at": span(START), "join": { "node": name } }]);
+    Ok(overrides)
 }
 
-/// The beginning of a join at full load.
+/// Generates a drill that covers only the start of a join, at full load.
 pub(super) fn streaming(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     time_to_move(subject)?;
     let limit = bulk(subject).max_rate(subject.config.network.bandwidth);
     limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth` a stream costs nothing")?;
     // By this time the sources of the streams have learned of the change.
     let from = START + subject.config.node.transfer.wait + Span::from_secs(10);
-    let mut set = join(subject)?;
-    let lasts = from + length.unwrap_or(Span::from_secs(30));
-    set["sample"] = json!(1);
-    set["duration"] = span(lasts);
-    set["windows"] = json!({ "streaming": { "from": span(from), "to": span(lasts) } });
-    Ok(DrillCase { set, lasts, sample: 1 })
+    let mut overrides = join(subject)?;
+    let duration = from + length.unwrap_or(Span::from_secs(30));
+    overrides["sample"] = json!(1);
+    overrides["duration"] = span(duration);
+    overrides["windows"] = json!({ "streaming": { "from": span(from), "to": span(duration) } });
+    Ok(DrillCase { set: overrides, lasts: duration, sample: 1 })
 }
 
 pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<DrillCase, &'static str> {
-    let alone = time_to_move(subject)?;
+    let stream_time = time_to_move(subject)?;
     sampled(
         subject,
         join(subject)?,
-        Times { busy: alone / 3.0, recovery: 0.0, at_most: 4.0 * alone },
+        Times { busy: stream_time / 3.0, recovery: 0.0, at_most: 4.0 * stream_time },
         OPERATIONS_OF_CHANGE,
     )
 }
@@ -141,17 +147,17 @@ pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Resul
     if subject.config.node.n < 2 {
         return Err("there is no second copy");
     }
-    let (mut set, name) = with_spare(subject, false);
+    let (mut overrides, name) = with_spare(subject, false);
     let old = &subject.victim.name;
-    set["script"] = json!([
+    overrides["script"] = json!([
         { "name": "fault", "at": span(START), "crash": { "nodes": old, "disk": "lost" } },
         { "name": "change", "at": span(START + wait), "replace": { "node": old, "with": name } },
     ]);
-    let busy = wait.as_secs() + stream_time / 2.0;
+    let active = wait.as_secs() + stream_time / 2.0;
     let longest = wait.as_secs() + 4.0 * stream_time;
     let replay = |outage| time_to_replay(subject, outage).unwrap_or(0.0);
-    let times = Times { busy, recovery: replay(busy) / 4.0, at_most: longest + 2.0 * replay(longest) };
-    sampled(subject, set, times, OPERATIONS_OF_CHANGE)
+    let times = Times { busy: active, recovery: replay(active) / 4.0, at_most: longest + 2.0 * replay(longest) };
+    sampled(subject, overrides, times, OPERATIONS_OF_CHANGE)
 }
 
 pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
@@ -162,14 +168,19 @@ pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result
     let outage = outage.clamp(Span::from_secs(1), super::LENGTH_MAX);
     let replay = time_to_replay(subject, outage.as_secs()).ok_or("without `cluster.hints.throttle`")?;
     let node = &subject.victim.name;
-    let mut set = json!({ "script": [
+    let mut overrides = json!({ "script": [
         { "name": "fault", "at": span(START), "for": span(outage), "crash": crash(subject, json!(node)) },
         { "name": "repair", "after": { "recovered": "fault" }, "repair": { "nodes": node } },
     ] });
-    // Only what is written in the run can be stale or missing.
+    // Only keys written during the run can be stale or missing.
     for group in &subject.spec.clients {
-        set[format!("clients.{}.preload", group.name)] = json!(false);
+        overrides[format!("clients.{}.preload", group.name)] = json!(false);
     }
-    let busy = outage.as_secs();
-    sampled(subject, set, Times { busy, recovery: replay / 4.0, at_most: 2.0 * (busy + replay) }, OPERATIONS_OF_OUTAGE)
+    let active = outage.as_secs();
+    sampled(
+        subject,
+        overrides,
+        Times { busy: active, recovery: replay / 4.0, at_most: 2.0 * (active + replay) },
+        OPERATIONS_OF_OUTAGE,
+    )
 }

@@ -1,4 +1,5 @@
-//! The standard operations for a cluster, written as the cases of an ordinary sweep (`docs/drills.md`).
+//! Generates drills, the standard operations and outages of a cluster, as the cases of an ordinary sweep. See
+//! `docs/drills.md`.
 
 mod long;
 mod places;
@@ -18,54 +19,55 @@ use super::scalars::{duration_text, parse_duration};
 use crate::kernel::time::Span;
 use crate::measure::humanize::truncated_list;
 
-/// The name of the axis.
+/// The name of the sweep axis whose points are the drills.
 const AXIS: &str = "drill";
-/// The drill in which nothing happens.
+/// The name of the baseline drill, in which nothing happens.
 pub(crate) const BASELINE: &str = "none";
 
 const WARMUP: Span = Span::from_secs(10);
-/// When a drill begins, after the warm-up and a time without faults.
+/// The time at which a drill starts, after the warm-up and a fault-free period.
 const START: Span = Span::from_secs(25);
-/// How long the load outlasts the recovery.
+/// How long the load continues after recovery.
 const AFTER: Span = Span::from_secs(10);
-/// The least cool-down, in which the last writes reach all replicas.
+/// The minimum cool-down, during which the last writes reach all replicas.
 const SETTLE: Span = Span::from_secs(5);
-/// The longest drill.
+/// The maximum length of a drill.
 const LENGTH_MAX: Span = Span::from_secs(30 * 86_400);
 
-/// The most locations in which one drill is tried. Further locations are only listed.
+/// The maximum number of locations at which one drill runs. Any others are only listed as not run.
 const LOCATIONS_MAX: usize = 8;
 
 /// The cost of simulating one second of one node's gossip, measured in operations.
 const IDLE_OPERATIONS: f64 = 0.1;
-/// About how long a sampled drill simulates gossip. The cluster is quiescent for the rest of the drill.
+/// Approximately how long a sampled drill simulates gossip. The cluster is quiescent for the rest of the drill.
 const ROUNDS_IN_SAMPLE: Span = Span::from_secs(600);
 
 /// The fields of a scenario that drills replace.
 pub(crate) const REPLACED: [&str; 8] =
     ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
 
-/// A drill, expressed as the fields that its point of the sweep sets.
+/// A drill, expressed as the overrides of its sweep point.
 pub(super) struct DrillCase {
     set: Json,
-    /// How long the drill's load is expected to last. `sample` is the number of real operations per simulated one.
+    /// The expected duration of the drill's load.
     lasts: Span,
+    /// The number of real operations per simulated one.
     sample: u32,
 }
 
-/// Writes a drill of the given length or of its default length, or returns why the drill does not apply.
+/// Generates a drill of the given length, or else of its default length. Fails with the reason if it does not apply.
 type Writer = fn(&Subject<'_>, Option<Span>) -> Result<DrillCase, &'static str>;
 
-/// When a drill runs.
+/// Determines when a drill is included in the sweep.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Runs {
     Always,
-    /// The drill runs unless the user names other drills, and is listed if it does not apply.
+    /// Runs unless the user requests other drills. If it does not apply, it is listed as not run.
     ByDefault,
-    /// The drill runs by default, but is not listed if it does not apply: another drill or the assumptions stand for
+    /// Runs by default, but is omitted silently if it does not apply, because another drill or the assumptions cover
     /// it.
     IfItApplies,
-    /// The drill runs only if the user names it, because it says little at an assumed load.
+    /// Runs only on request, because it says little at an assumed load.
     IfNamed,
 }
 
@@ -87,15 +89,15 @@ const DRILLS: [(&str, Runs, Target, Writer); 15] = [
     ("long-outage", Runs::ByDefault, Target::Region, long::long_outage),
 ];
 
-/// The names of all drills, in the order in which they run.
+/// Returns the names of all drills, in the order in which they run.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> + Clone {
     DRILLS.iter().map(|(name, ..)| *name)
 }
 
-/// A drill that was asked for, and its length.
+/// The name of a requested drill, and its length if given.
 pub(crate) type Named = (&'static str, Option<Span>);
 
-/// Reads `NAME` or `NAME=LENGTH`, each name once.
+/// Parses drill requests of the form `NAME` or `NAME=LENGTH`. Each name may appear only once.
 pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<Named>, InputError> {
     let mut requested: Vec<Named> = Vec::new();
     for text in texts {
@@ -103,93 +105,95 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Vec<
         let Some(name) = names().find(|known| known.eq_ignore_ascii_case(name)) else {
             return Err(InputError::new(format!("unknown drill {name:?}{}", suggestion(name, names()))));
         };
-        let wrong = |why: String| InputError::new(why).field(name);
-        let length = length.map(parse_duration).transpose().map_err(wrong)?;
+        let error = |reason: String| InputError::new(reason).field(name);
+        let length = length.map(parse_duration).transpose().map_err(error)?;
         if length.is_some_and(|length| !(Span::from_secs(1)..=LENGTH_MAX).contains(&length)) {
-            return Err(wrong("the length is out of range".into()).allowed("1s to 30d"));
+            return Err(error("the length is out of range".into()).allowed("1s to 30d"));
         }
         if length.is_some() && name == "add-node" {
-            return Err(wrong("takes no length: it lasts until the data has moved".into()));
+            return Err(error("takes no length: it lasts until the data has moved".into()));
         }
         if requested.iter().any(|(known, _)| *known == name) {
-            return Err(wrong("is named twice".into()));
+            return Err(error("is named twice".into()));
         }
         requested.push((name, length));
     }
     Ok(requested)
 }
 
-/// The drills of a scenario.
+/// A generated scenario whose sweep runs the drills.
 pub(crate) struct Written {
     pub text: String,
-    /// The operations that one seed of all drills is expected to simulate.
+    /// The expected number of simulated operations for one seed of all drills.
     pub operations: f64,
-    /// The operations a second at full load.
+    /// Operations per second at full load.
     pub rate: f64,
 }
 
-/// Builds the sweep from the subject's file. `keeps` says for each of the file's expectations whether it is kept as a
-/// bound.
+/// Builds the drill sweep from `file`, the scenario of `subject`. `keep_expectations` says for each of the file's
+/// expectations whether it is kept as a bound.
 pub(crate) fn write(
     subject: &Subject<'_>,
     mut file: Json,
-    keeps: &[bool],
-    named: &[Named],
+    keep_expectations: &[bool],
+    requested: &[Named],
 ) -> Result<Written, InputError> {
     let mut points = Vec::new();
     let mut operations = 0.0;
-    let places = Locations::new(subject);
+    let locations = Locations::new(subject);
     let mut not_run = Vec::<(&str, Vec<String>)>::new();
-    let mut leave_out = |what: String, why: &'static str| match not_run.iter_mut().find(|(known, _)| *known == why) {
-        Some((_, all)) => all.push(what),
-        None => not_run.push((why, vec![what])),
-    };
-    for (name, runs, target, write) in DRILLS {
-        let asked = named.iter().find(|(known, _)| *known == name);
-        if asked.is_none() && runs != Runs::Always && (!named.is_empty() || runs == Runs::IfNamed) {
+    let mut skip =
+        |name_at_location: String, reason: &'static str| match not_run.iter_mut().find(|(known, _)| *known == reason) {
+            Some((_, skipped)) => skipped.push(name_at_location),
+            None => not_run.push((reason, vec![name_at_location])),
+        };
+    for (name, inclusion, target, generator) in DRILLS {
+        let request = requested.iter().find(|(known, _)| *known == name);
+        if request.is_none() && inclusion != Runs::Always && (!requested.is_empty() || inclusion == Runs::IfNamed) {
             continue;
         }
         let mut cases = Vec::new();
-        let mut refused = Vec::new();
-        for location in places.for_drill(target) {
-            match write(&location.subject, asked.and_then(|(_, length)| *length)) {
+        let mut inapplicable = Vec::new();
+        for location in locations.for_drill(target) {
+            match generator(&location.subject, request.and_then(|(_, length)| *length)) {
                 Ok(case) => cases.push((location.name, case)),
-                Err(why) => refused.push((location.name, why)),
+                Err(reason) => inapplicable.push((location.name, reason)),
             }
         }
-        match refused.first() {
-            Some((_, why)) if cases.is_empty() && asked.is_some() => {
-                return Err(InputError::new(format!("does not apply: {why}")).field(name));
+        match inapplicable.first() {
+            Some((_, reason)) if cases.is_empty() && request.is_some() => {
+                return Err(InputError::new(format!("does not apply: {reason}")).field(name));
             }
-            Some(_) if cases.is_empty() && runs == Runs::IfItApplies => {}
-            Some((_, why)) if cases.is_empty() => leave_out(name.into(), why),
-            _ => refused.iter().for_each(|(location, why)| leave_out(format!("{name} of {location}"), why)),
+            Some(_) if cases.is_empty() && inclusion == Runs::IfItApplies => {}
+            Some((_, reason)) if cases.is_empty() => skip(name.into(), reason),
+            _ => inapplicable.iter().for_each(|(location, reason)| skip(format!("{name} of {location}"), reason)),
         }
-        if let Some(further @ [_, ..]) = cases.get(LOCATIONS_MAX..) {
-            let further = truncated_list(further.iter().map(|(location, _)| location.as_str()), 6);
-            leave_out(format!("{name} of {further}"), "too many places differ");
+        if let Some(excess @ [_, ..]) = cases.get(LOCATIONS_MAX..) {
+            let excess = truncated_list(excess.iter().map(|(location, _)| location.as_str()), 6);
+            skip(format!("{name} of {excess}"), "too many places differ");
         }
-        for (number, (location, case)) in cases.into_iter().take(LOCATIONS_MAX).enumerate() {
-            let idle = IDLE_OPERATIONS * subject.members().count() as f64;
-            let idle_for = if case.sample > 1 { case.lasts.min(ROUNDS_IN_SAMPLE) } else { case.lasts };
-            operations += subject.rate() / f64::from(case.sample) * case.lasts.as_secs() + idle * idle_for.as_secs();
-            let label = if number == 0 { name.into() } else { format!("{name}:{location}") };
+        for (index, (location, case)) in cases.into_iter().take(LOCATIONS_MAX).enumerate() {
+            let idle_rate = IDLE_OPERATIONS * subject.members().count() as f64;
+            let idle_duration = if case.sample > 1 { case.lasts.min(ROUNDS_IN_SAMPLE) } else { case.lasts };
+            operations +=
+                subject.rate() / f64::from(case.sample) * case.lasts.as_secs() + idle_rate * idle_duration.as_secs();
+            let label = if index == 0 { name.into() } else { format!("{name}:{location}") };
             points.push(json!({ "label": label, "set": case.set }));
         }
     }
-    let not_run = not_run.iter().map(|(why, names)| format!("{} ({why})", names.join(", ")));
+    let not_run = not_run.iter().map(|(reason, names)| format!("{} ({reason})", names.join(", ")));
     let not_run: Vec<String> =
         not_run.chain((!subject.spec.sweep.axes.is_empty()).then(|| "the axes of the file".into())).collect();
     let not_run = if not_run.is_empty() { String::new() } else { format!("Not run: {}.", not_run.join("; ")) };
-    remove_faults(&mut file, keeps);
+    remove_faults(&mut file, keep_expectations);
     file["about"] = json!(not_run);
     file["settle"] = span(subject.spec.settle.max(SETTLE));
     file["sweep"] = json!({ "axes": [{ "name": AXIS, "cases": true, "points": points }] });
     Ok(Written { text: super::layout::text(&file), operations, rate: subject.rate() })
 }
 
-/// Reduces a file to the cluster under its steady load, and to the expectations that `keeps` marks.
-pub(crate) fn remove_faults(file: &mut Json, keeps: &[bool]) {
+/// Reduces a scenario file to the cluster under its steady load, and to the expectations in `keep_expectations`.
+pub(crate) fn remove_faults(file: &mut Json, keep_expectations: &[bool]) {
     remove_fields(file, &[&REPLACED[..], &["name", "claims", "digest", "regression", "series", "show"]].concat());
     for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
         remove_fields(group, &["start", "stop", "operations"]);
@@ -198,8 +202,8 @@ pub(crate) fn remove_faults(file: &mut Json, keeps: &[bool]) {
         }
     }
     if let Some(expect) = file.get_mut("expect").and_then(Json::as_array_mut) {
-        let mut keeps = keeps.iter();
-        expect.retain(|expectation| !expectation.is_null() && keeps.next() == Some(&true));
+        let mut keep_expectations = keep_expectations.iter();
+        expect.retain(|expectation| !expectation.is_null() && keep_expectations.next() == Some(&true));
         for expectation in expect.iter_mut() {
             remove_fields(expectation, &["claim"]);
         }
@@ -217,7 +221,7 @@ fn remove_fields(object: &mut Json, fields: &[&str]) {
     }
 }
 
-/// A duration in the largest unit that keeps it whole.
+/// Encodes a duration in the largest unit that represents it as an integer.
 fn span(span: Span) -> Json {
     let units = [(3_600, "h"), (60, "min")].map(|(seconds, name)| (Span::from_secs(seconds).0, name));
     match units.into_iter().find(|(unit, _)| span.0 > *unit && span.0.is_multiple_of(*unit)) {
@@ -226,7 +230,7 @@ fn span(span: Span) -> Json {
     }
 }
 
-/// A `duration` that continues the load until the cluster has recovered.
+/// Returns a `duration` value that continues the load until the cluster has recovered.
 fn until_recovered(at_most: Span) -> Json {
     json!({ "after_recovery": span(AFTER), "at_most": span(at_most) })
 }

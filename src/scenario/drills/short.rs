@@ -1,4 +1,4 @@
-//! The drills of seconds and minutes, which run at full load.
+//! Drills that last seconds or minutes, and run at full load.
 
 use serde_json::{Value as Json, json};
 
@@ -8,34 +8,34 @@ use crate::protocol::config::{CrashVisibility, Flush};
 use crate::scenario::name_table::NodeInfo;
 use crate::scenario::spec::{Arrival, KeyChoice};
 
-/// The longest time that the load waits for a recovery, and the usual length of a recovery.
+/// The maximum time that the load waits for recovery.
 const RECOVERY_WAIT_MAX: Span = Span::from_secs(600);
 const USUAL_RECOVERY: Span = Span::from_secs(25);
-/// The nodes that a rolling restart takes at most. Further turns would repeat these.
+/// The maximum number of nodes in a rolling restart. Further turns would add nothing new.
 const TURNS_MAX: usize = 12;
 
 const ONE_REGION: &str = "there is one region";
 
-/// A drill of one step with this length and number of turns, whose load continues until the cluster has recovered.
+/// Builds a one-step drill with the given length and number of turns. Its load continues until the cluster recovers.
 fn case(length: Span, turns: u64, action: Json) -> Result<DrillCase, &'static str> {
     let mut step = json!({ "name": "fault", "at": span(START), "for": span(length) });
     step.as_object_mut().expect("it is an object").extend(action.as_object().cloned().unwrap_or_default());
     let at_most = START + length * turns + Span(RECOVERY_WAIT_MAX.0 / 2) * (turns + 1);
-    let set = json!({ "duration": until_recovered(at_most), "script": [step] });
-    Ok(DrillCase { set, lasts: START + (length + USUAL_RECOVERY) * turns + AFTER, sample: 1 })
+    let overrides = json!({ "duration": until_recovered(at_most), "script": [step] });
+    Ok(DrillCase { set: overrides, lasts: START + (length + USUAL_RECOVERY) * turns + AFTER, sample: 1 })
 }
 
 pub(super) fn none(_: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
-    let lasts = START + length.unwrap_or(Span::from_secs(30));
-    Ok(DrillCase { set: json!({ "duration": span(lasts) }), lasts, sample: 1 })
+    let duration = START + length.unwrap_or(Span::from_secs(30));
+    Ok(DrillCase { set: json!({ "duration": span(duration) }), lasts: duration, sample: 1 })
 }
 
-/// The length of an outage. By default it is long enough to show the behaviour after the failure is detected.
+/// Returns the length of an outage. The default is long enough to show the behaviour after the failure is detected.
 fn outage(subject: &Subject<'_>, length: Option<Span>) -> Span {
     length.unwrap_or(Span::from_secs((2.0 * subject.detection_time().as_secs()).ceil().clamp(60.0, 3_600.0) as u64))
 }
 
-/// Processes are killed, and lose what was not flushed.
+/// Returns a `crash` action that kills the processes of `nodes`, which lose any unflushed writes.
 pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
     match subject.config.node.storage.flush {
         Flush::BeforeAck => json!({ "nodes": nodes }),
@@ -43,7 +43,7 @@ pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
     }
 }
 
-/// A power failure, which closes no connection.
+/// Builds a power failure drill: a crash that closes no connections.
 fn power_failure(subject: &Subject<'_>, length: Option<Span>, nodes: Json) -> Result<DrillCase, &'static str> {
     let mut crash = crash(subject, nodes);
     crash["silent"] = json!(true);
@@ -74,9 +74,9 @@ pub(super) fn node_slow(subject: &Subject<'_>, length: Option<Span>) -> Result<D
 }
 
 fn region(subject: &Subject<'_>, nodes: &[&NodeInfo]) -> Json {
-    let short =
+    let shorthand =
         if subject.name_table.regions.len() > 1 { format!("region:{}", subject.victim.region) } else { "all".into() };
-    subject.selector(short, nodes)
+    subject.selector(shorthand, nodes)
 }
 
 pub(super) fn rolling_restart(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {

@@ -1,4 +1,4 @@
-//! Adds a spare node that resembles a drill's victim.
+//! Adds a spare node modelled on a drill's victim.
 
 use serde_json::{Value as Json, json};
 
@@ -6,8 +6,8 @@ use super::Subject;
 use crate::scenario::decode::Decode;
 use crate::scenario::spec::{Name, NodeEntry, NodeSpec, Nodes, Ring};
 
-/// The fields that add a node like the victim, and the node's name. If the node `joins` a ring with explicit tokens, it
-/// gets tokens of its own.
+/// Returns the overrides that add a node like the victim, and the new node's name. If the node `joins` a ring with
+/// explicit tokens, it is allocated its own.
 pub(super) fn with_spare(subject: &Subject<'_>, joins: bool) -> (Json, String) {
     let name_table = &subject.name_table;
     let mut names = (name_table.nodes.len() + 1..).map(|number| format!("n{number}"));
@@ -15,15 +15,15 @@ pub(super) fn with_spare(subject: &Subject<'_>, joins: bool) -> (Json, String) {
     let Nodes::List(mut nodes) = name_table.listed(subject.spec).cluster.nodes else {
         unreachable!("they were listed")
     };
-    let like = nodes[name_table.node(&subject.victim.name).expect("it is a node")].0.clone();
-    nodes.push(NodeEntry(NodeSpec { name: Name(name.clone()), member: false, ..like }));
-    let mut set = json!({ "cluster.nodes": nodes.encode() });
+    let template = nodes[name_table.node(&subject.victim.name).expect("it is a node")].0.clone();
+    nodes.push(NodeEntry(NodeSpec { name: Name(name.clone()), member: false, ..template }));
+    let mut overrides = json!({ "cluster.nodes": nodes.encode() });
     if subject.spec.cluster.spares > 0 {
-        set["cluster.spares"] = json!(0);
+        overrides["cluster.spares"] = json!(0);
     }
     if let (Ring::Tokens(_), true) = (&subject.spec.cluster.ring, joins) {
         // With random tokens, chance would decide the duration of the join.
-        set["cluster.placement.tokens"] = json!("allocated");
+        overrides["cluster.placement.tokens"] = json!("allocated");
     }
-    (set, name)
+    (overrides, name)
 }

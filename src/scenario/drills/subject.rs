@@ -1,4 +1,4 @@
-//! What drills need to know about a cluster: which node they hit, and how much load there is.
+//! The facts about a cluster that drills depend on: its load, and which node to target.
 
 use serde_json::{Value as Json, json};
 
@@ -11,49 +11,50 @@ use crate::scenario::files::Files;
 use crate::scenario::name_table::{NameTable, NodeInfo};
 use crate::scenario::spec::Spec;
 
-/// A cluster under its steady load.
+/// A cluster under its steady load, with the node that a drill targets.
 #[derive(Clone)]
 pub(crate) struct Subject<'a> {
     pub(super) spec: &'a Spec,
     pub(super) files: &'a Files,
     pub(super) config: &'a RunConfig,
     pub(super) name_table: NameTable,
-    /// Operations a second, by group.
+    /// The operations per second of each client group.
     pub(super) rates: Vec<f64>,
-    /// The share of the ring of each node that holds data.
+    /// Each data-holding node with its share of the ring.
     pub(super) shares: Vec<(NodeId, f64)>,
-    /// The node that a drill hits, alone or with its rack or region; `share` is its share of the ring. Initially it is
-    /// the fullest node of the regions with many clients.
+    /// The node that a drill targets, alone or with its rack or region. Defaults to the node with the largest share
+    /// among the regions that have at least half the load of the busiest one.
     pub(super) victim: NodeInfo,
+    /// The victim's share of the ring.
     pub(super) share: f64,
 }
 
-/// For each client group, the operations per second of its clients in each region.
+/// Returns the operations per second of each client group in each region.
 pub(super) fn loads(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
     let regions = config.network.regions;
-    let mut first = 0;
+    let mut first_session = 0;
     let mut by_group = Vec::new();
     for ((group, site), rate) in config.groups.iter().zip(&config.network.groups).zip(rates) {
         let mut loads = vec![0.0; regions as usize];
         match *site {
             Site::Region(region) | Site::Rack(Place { region, .. }) => loads[region as usize] += rate,
-            Site::Spread => (first..first + group.sessions)
+            Site::Spread => (first_session..first_session + group.sessions)
                 .for_each(|session| loads[(session % regions) as usize] += rate / f64::from(group.sessions)),
             Site::Nowhere => {}
         }
-        first += group.sessions;
+        first_session += group.sessions;
         by_group.push(loads);
     }
     by_group
 }
 
-/// The node with the largest share. Shares that differ only by rounding are tied, and the first wins.
+/// Returns the node with the largest share. Shares that differ only by rounding are tied, and the first wins.
 fn largest(shares: impl Iterator<Item = (NodeId, f64)>) -> Option<(NodeId, f64)> {
-    shares.reduce(|most, next| if next.1 > most.1 + 1e-9 { next } else { most })
+    shares.reduce(|best, next| if next.1 > best.1 + 1e-9 { next } else { best })
 }
 
 impl<'a> Subject<'a> {
-    /// `config` must be a run of `spec` without faults.
+    /// Creates the context with the default victim. `config` must be a fault-free run of `spec`.
     pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> Subject<'a> {
         let name_table = NameTable::of(spec);
         let layout = config.layout();
@@ -79,10 +80,11 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// The node with the largest share of the ring among those that `is_among` accepts, and that share; `None` if they
-    /// hold no data.
-    pub(super) fn fullest(&self, is_among: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
-        largest(self.shares.iter().copied().filter(|(node, _)| is_among(*node)))
+    /// Returns the node with the largest share of the ring among those that satisfy `predicate`, and that share.
+    /// Returns
+    /// `None` if they hold no data.
+    pub(super) fn fullest(&self, predicate: impl Fn(NodeId) -> bool) -> Option<(NodeId, f64)> {
+        largest(self.shares.iter().copied().filter(|(node, _)| predicate(*node)))
     }
 
     pub(super) fn info(&self, node: NodeId) -> &NodeInfo {
@@ -97,17 +99,17 @@ impl<'a> Subject<'a> {
         self.name_table.nodes.iter().filter(|node| node.member)
     }
 
-    /// The members in the victim's region.
+    /// Returns the members in the victim's region.
     pub(super) fn neighbours(&self) -> impl Iterator<Item = &NodeInfo> {
         self.members().filter(|node| node.region == self.victim.region)
     }
 
-    /// The selector of a rack or a region if it means just these nodes, and otherwise their names.
-    pub(super) fn selector(&self, short: String, nodes: &[&NodeInfo]) -> Json {
-        let part = crate::scenario::names::parse_select(&short).ok();
-        let selected = part.and_then(|part| self.name_table.nodes_of(&crate::scenario::names::Selector(vec![part])));
+    /// Returns `shorthand`, a rack or region selector, if it selects exactly `nodes`, or else a list of their names.
+    pub(super) fn selector(&self, shorthand: String, nodes: &[&NodeInfo]) -> Json {
+        let term = crate::scenario::names::parse_select(&shorthand).ok();
+        let selected = term.and_then(|term| self.name_table.nodes_of(&crate::scenario::names::Selector(vec![term])));
         if selected.is_some_and(|selected| selected.len() == nodes.len()) {
-            json!(short)
+            json!(shorthand)
         } else {
             nodes.iter().map(|node| node.name.as_str()).collect()
         }

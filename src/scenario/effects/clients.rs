@@ -1,4 +1,4 @@
-//! The behaviour of a client group, whether it is defined by a mix or by a trace.
+//! Queries about the behaviour of a client group, whether it is defined by a mix or by a trace.
 
 use crate::kernel::time::Span;
 use crate::protocol::config::Hedge;
@@ -11,7 +11,7 @@ impl ClientGroup {
         self.failures_known == FailuresKnown::AtOnce
     }
 
-    /// The share of each kind of operation.
+    /// Returns the fraction of each kind of operation.
     pub(crate) fn shares(&self) -> Mix {
         const ANY: Mix = Mix { get: 1.0, update: 1.0, remove: 1.0, put: 1.0, delete: 1.0, write_then_read: 0.0 };
         let weights = if self.is_trace() { self.trace().map_or(&ANY, |trace| &trace.operations) } else { &self.mix };
@@ -26,92 +26,93 @@ impl ClientGroup {
         matches!(self.arrival, Arrival::Trace(_))
     }
 
-    /// The summary of the group's trace; `None` if it has no trace or the trace has not been read.
+    /// Returns the summary of the group's trace, or `None` if it has no trace or the trace has not been loaded.
     pub(crate) fn trace(&self) -> Option<&TraceContents> {
         if self.is_trace() { self.trace_contents.as_deref() } else { None }
     }
 
     pub(crate) fn reads(&self) -> bool {
-        let shares = self.shares();
-        shares.get + shares.write_then_read > 0.0 || self.updates()
+        let mix = self.shares();
+        mix.get + mix.write_then_read > 0.0 || self.updates()
     }
 
     pub(crate) fn writes(&self) -> bool {
         self.writes_alone() || self.updates()
     }
 
-    /// Whether the group does read-modify-write operations.
+    /// Returns whether the group performs read-modify-write operations.
     pub(crate) fn updates(&self) -> bool {
-        let shares = self.shares();
-        shares.update + shares.remove > 0.0
+        let mix = self.shares();
+        mix.update + mix.remove > 0.0
     }
 
     pub(crate) fn deletes(&self) -> bool {
         self.shares().delete > 0.0
     }
 
-    /// Whether the group has writes that are not part of a read-modify-write.
+    /// Returns whether the group has writes that are not part of a read-modify-write.
     fn writes_alone(&self) -> bool {
-        let shares = self.shares();
-        shares.put + shares.delete + shares.write_then_read > 0.0
+        let mix = self.shares();
+        mix.put + mix.delete + mix.write_then_read > 0.0
     }
 
-    /// The causal context that the group's standalone writes carry. Rows of a trace without a client column belong to
-    /// no session, and so carry none.
+    /// Returns the causal context of the group's standalone writes, or `None` if it has no such writes. Rows of a trace
+    /// without a client column belong to no session, and so carry no context.
     pub(crate) fn context_of_writes(&self) -> Option<ContextRule> {
         let is_anonymous = self.is_trace() && !self.trace().is_some_and(|trace| trace.names_clients);
         self.writes_alone().then_some(if is_anonymous { ContextRule::None } else { self.context })
     }
 
-    /// Whether a session may begin an operation before its last one has ended.
+    /// Returns whether a session may start an operation before its previous one has ended.
     pub(crate) fn may_overlap(&self) -> bool {
         !self.one_at_a_time && !matches!(self.arrival, Arrival::Closed(_)) && !self.queues_rows()
     }
 
-    /// Whether the rows of each client of a trace wait for each other.
+    /// Returns whether each client of the trace waits for one row to finish before it starts the next.
     fn queues_rows(&self) -> bool {
         self.trace().is_some_and(|trace| trace.names_clients) && self.trace_overlaps != Some(true)
     }
 
-    /// Whether the group's driver resends a put to the next node when the connection closes. The Python driver resends
-    /// every request (`RetryPolicy.on_request_error`).
+    /// Returns whether the group's driver resends a put to the next node when the connection closes. The Python driver
+    /// resends every request (`RetryPolicy.on_request_error`).
     pub(crate) fn resends_puts(&self) -> bool {
         matches!(&self.failures_known, FailuresKnown::ByEffects(effects) if effects.driver == DriverKind::Python)
     }
 
-    /// Whether the group's driver resends a get when the connection closes. The Java drivers do if the get is marked
-    /// idempotent, which hedging requires (`CqlRequestHandler.onFailure`).
+    /// Returns whether the group's driver resends a get when the connection closes. The Java drivers do if the get is
+    /// marked idempotent, which hedging requires (`CqlRequestHandler.onFailure`).
     pub(crate) fn resends_gets(&self) -> bool {
         self.resends_puts() || self.hedge != Hedge::Never && matches!(self.failures_known, FailuresKnown::ByEffects(_))
     }
 
-    /// The nanoseconds that all tries of a request take at most, if each has this timeout.
+    /// Returns the maximum nanoseconds that a request takes including all retries, if each attempt has this `timeout`.
     pub(crate) fn all_tries_ns(&self, timeout: Span) -> u64 {
         // A hedged request may be sent just before the first request times out.
-        let each = timeout.0.saturating_mul(if self.hedge == Hedge::Never { 1 } else { 2 });
+        let per_attempt = timeout.0.saturating_mul(if self.hedge == Hedge::Never { 1 } else { 2 });
         let waits = self.retry_rule.backoff.map_or(Span::ZERO, |backoff| backoff.cap * self.retries.into());
-        each.saturating_mul(u64::from(self.retries) + 1).saturating_add(waits.0)
+        per_attempt.saturating_mul(u64::from(self.retries) + 1).saturating_add(waits.0)
     }
 
-    /// The nanoseconds from the arrival of an operation to its end, if the client's timeout bounds them.
+    /// Returns the maximum nanoseconds from an operation's arrival to its end, if the client's timeout bounds that
+    /// time.
     pub(crate) fn longest_operation(&self) -> Option<u64> {
         let has_backlog = self.one_at_a_time || self.is_trace() && (self.trace().is_none() || self.queues_rows());
         let pause = if self.shares().write_then_read > 0.0 { bounds(&self.read_after)[1] } else { 0 };
-        // An update has two parts, and each retry may begin it again.
-        let parts = 2 * (u64::from(self.retries) + 1);
+        // An update consists of two requests, and each retry may restart it.
+        let requests = 2 * (u64::from(self.retries) + 1);
         let timeout = self.timeout.0?;
         if has_backlog {
             return None;
         }
-        Some(self.all_tries_ns(timeout).saturating_mul(parts).saturating_add(pause))
+        Some(self.all_tries_ns(timeout).saturating_mul(requests).saturating_add(pause))
     }
 
-    /// The mean number of operations that one arrival begins, if a multi-get counts as its gets.
+    /// Returns the mean number of operations per arrival, counting each get of a multi-get.
     pub(crate) fn operations_per_arrival(&self) -> f64 {
         self.fan_out.map_or(1.0, |keys| 1.0 + self.shares().get * (f64::from(keys) - 1.0))
     }
 
-    /// An upper bound on the group's arrivals in a run of this duration.
+    /// Returns an upper bound on the group's arrivals in a run of this duration.
     fn most_arrivals(&self, duration: Span, load_factor: f64) -> f64 {
         let seconds = duration.as_secs();
         let sessions = f64::from(self.count);
@@ -122,17 +123,17 @@ impl ClientGroup {
                 2.0 * open.rate.per_second() * factor * load_factor * seconds + 100.0
             }
             Arrival::Closed(closed) => sessions * (1.0 + duration.0 as f64 / bounds(&closed.think)[0] as f64),
-            Arrival::Trace(how) => {
-                let rounds = how.period.map_or(1.0, |period| 2.0 + seconds * how.speed / period.as_secs());
+            Arrival::Trace(arrival) => {
+                let rounds = arrival.period.map_or(1.0, |period| 2.0 + seconds * arrival.speed / period.as_secs());
                 self.trace().map_or(f64::INFINITY, |trace| trace.rows as f64 * rounds)
             }
         };
-        self.operations.0.map_or(by_time, |each| by_time.min(each as f64 * sessions))
+        self.operations.0.map_or(by_time, |per_session| by_time.min(per_session as f64 * sessions))
     }
 }
 
 impl Spec {
-    /// An upper bound on the group's write attempts in a run; infinite if no bound is known.
+    /// Returns an upper bound on the write attempts of all clients in a run, or infinity if no bound is known.
     pub(crate) fn most_writes(&self) -> f64 {
         let factors = self.script.iter().filter_map(|step| match &step.action {
             Action::Load(load) if step.repeat.is_some() && step.for_.is_none() && load.factor > 1.0 => Some(f64::MAX),
@@ -141,44 +142,44 @@ impl Spec {
         });
         let factor = factors.product();
         let duration = self.duration.unwrap_or_default();
-        let of_group = |group: &ClientGroup| {
-            let tries = f64::from(group.retries) + 1.0;
-            group.most_arrivals(duration, factor) * tries * tries
+        let group_bound = |group: &ClientGroup| {
+            let attempts = f64::from(group.retries) + 1.0;
+            group.most_arrivals(duration, factor) * attempts * attempts
         };
         let scripted = self.script.iter().filter(|step| step.action.is_operation()).count() as f64;
-        self.clients.iter().filter(|group| group.writes()).map(of_group).sum::<f64>() + scripted
+        self.clients.iter().filter(|group| group.writes()).map(group_bound).sum::<f64>() + scripted
     }
 }
 
-/// The least and the greatest nanoseconds that a distribution can give.
+/// Returns the minimum and maximum of a duration distribution, in nanoseconds.
 pub(super) fn bounds(dist: &DistSpec<Span>) -> [u64; 2] {
     match dist {
-        DistSpec::Constant(only) => [only.0; 2],
+        DistSpec::Constant(value) => [value.0; 2],
         DistSpec::Uniform(uniform) => [uniform.min.0, uniform.max.0],
         _ => [0, u64::MAX],
     }
 }
 
-/// For each of N, R and W: the client groups that override the value, and whether no group uses the cluster's value.
+/// Returns, for each of N, R and W, the client groups that override it, and whether the cluster's value is unused.
 pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
-    std::array::from_fn(|at| {
-        let users = || spec.clients.iter().filter(|group| uses(group)[at]);
-        let names: Vec<&str> = users().filter(|group| has_own(group)[at]).map(|group| &*group.name).collect();
+    std::array::from_fn(|index| {
+        let users = || spec.clients.iter().filter(|group| uses(group)[index]);
+        let names: Vec<&str> = users().filter(|group| has_own(group)[index]).map(|group| &*group.name).collect();
         let is_unused = !names.is_empty() && names.len() == users().count();
         (names, is_unused)
     })
 }
 
-/// Whether a group has an N, an R and a W of its own.
+/// Returns whether a group overrides each of N, R and W.
 fn has_own(group: &ClientGroup) -> [bool; 3] {
     [
         group.n.is_some(),
-        group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
-        group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
+        group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|levels| levels.r.is_some()),
+        group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|levels| levels.w.is_some()),
     ]
 }
 
-/// Whether a group uses N, R and W.
+/// Returns whether a group uses each of N, R and W.
 fn uses(group: &ClientGroup) -> [bool; 3] {
     [true, group.reads(), group.writes()]
 }

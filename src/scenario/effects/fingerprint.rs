@@ -1,4 +1,4 @@
-//! Tells whether two scripts do the same, whatever the order, the names and the spelling of their steps.
+//! Compares scripts by their behaviour, ignoring the order, names and notation of their steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,27 +14,27 @@ use crate::scenario::spec::{Action, Spec, Step};
 /// A step with more repetitions than this is not expanded into single events.
 const REPETITIONS_MAX: u32 = 10_000;
 
-/// What a script does, as sorted hashes of single events.
+/// The behaviour of a script, as sorted hashes of its individual events.
 pub(crate) struct Fingerprint {
-    /// The faults with their selectors, which name the same experiment in a cluster of another size.
+    /// The faults with their selectors unresolved, so that the same experiment matches in a cluster of another size.
     faults: Vec<u64>,
     /// The faults of each node, where a crash ends with its restart.
     faults_by_node: Vec<u64>,
-    /// Operations and commands that disturb nothing.
+    /// The operations and commands that do not disrupt the cluster.
     others: Vec<u64>,
 }
 
 impl Fingerprint {
-    /// `common_name` gives each group of clients the name that it has in both scenarios.
+    /// Computes the fingerprint of a script. `common_name` maps each client group to a name shared by both scenarios.
     pub fn of(spec: &Spec, common_name: &dyn Fn(&str) -> String) -> Fingerprint {
         let name_table = NameTable::of(spec);
         let events = Events::from_timeline(Timeline::of(spec, &name_table), common_name);
         let mut faults = Vec::new();
         let mut others = Vec::new();
-        for (at, step) in spec.script.iter().enumerate() {
-            let fields = events.fields(at);
-            let hash_lists = if is_fault(step) { &mut faults } else { &mut others };
-            hash_lists.extend(events.begins(at).map(|begin| hash(&json!([events.time(begin), fields]))));
+        for (index, step) in spec.script.iter().enumerate() {
+            let fields = events.fields(index);
+            let hashes = if is_fault(step) { &mut faults } else { &mut others };
+            hashes.extend(events.begins(index).map(|begin| hash(&json!([events.time(begin), fields]))));
         }
         let mut hash_lists = [faults, events.faults_by_node(), others];
         for hashes in &mut hash_lists {
@@ -53,6 +53,7 @@ impl Fingerprint {
     }
 }
 
+/// Encodes the steps of a script as events that do not depend on their names.
 struct Events<'a> {
     timeline: Timeline<'a>,
     /// For each step, a hash of its time and action, which is used in place of its name.
@@ -68,9 +69,10 @@ impl<'a> Events<'a> {
         let spec = timeline.spec;
         let clients = spec.clients.iter().map(|group| (&*group.name, common_name(&group.name))).collect();
         let mut events = Events { timeline, identities: Vec::new(), clients, numbers: step_numbers(spec) };
-        for (at, step) in spec.script.iter().enumerate() {
-            let begin = events.timeline.begin(at);
-            let anchor = if begin.anchor == Some(Anchor::BeginOf(at)) { events.timeline.awaited[at] } else { None };
+        for (index, step) in spec.script.iter().enumerate() {
+            let begin = events.timeline.begin(index);
+            let anchor =
+                if begin.anchor == Some(Anchor::BeginOf(index)) { events.timeline.awaited[index] } else { None };
             let when = match anchor {
                 Some(awaited) => json!([events.identities[awaited], step.awaits_recovery, step.plus.encode()]),
                 None => events.time(begin),
@@ -78,9 +80,9 @@ impl<'a> Events<'a> {
             events.identities.push(hash(&json!([when, step.action.name(), step.action.keys()])));
         }
         let mut operations: Vec<_> = spec.script.iter().enumerate().filter(|(_, step)| step.client.is_some()).collect();
-        sort::by_key(&mut operations, |(at, _)| (events.timeline.begin(*at).earliest, events.identities[*at]));
-        for (number, client) in operations.iter().filter_map(|(_, step)| step.client.as_deref()).enumerate() {
-            events.clients.entry(client).or_insert_with(|| format!("#{number}"));
+        sort::by_key(&mut operations, |(index, _)| (events.timeline.begin(*index).earliest, events.identities[*index]));
+        for (rank, client) in operations.iter().filter_map(|(_, step)| step.client.as_deref()).enumerate() {
+            events.clients.entry(client).or_insert_with(|| format!("#{rank}"));
         }
         events
     }
@@ -94,17 +96,17 @@ impl<'a> Events<'a> {
         }
     }
 
-    /// The beginning of each repetition.
-    fn begins(&self, at: usize) -> impl Iterator<Item = StepTime> {
-        let repeat = self.timeline.spec.script[at].repeat.as_ref().filter(|repeat| repeat.times <= REPETITIONS_MAX);
-        let begin = self.timeline.begin(at);
+    /// Returns the start time of each repetition of a step.
+    fn begins(&self, index: usize) -> impl Iterator<Item = StepTime> {
+        let repeat = self.timeline.spec.script[index].repeat.as_ref().filter(|repeat| repeat.times <= REPETITIONS_MAX);
+        let begin = self.timeline.begin(index);
         let (every, times) = repeat.map_or((0, 1), |repeat| (repeat.every.0, repeat.times));
         (0..times).map(move |round| begin.plus(every.saturating_mul(round.into())))
     }
 
-    /// The fields of a step that say what it does, and for how long.
-    fn fields(&self, at: usize) -> Json {
-        let step = &self.timeline.spec.script[at];
+    /// Encodes the fields of a step that determine what it does, and for how long.
+    fn fields(&self, index: usize) -> Json {
+        let step = &self.timeline.spec.script[index];
         let repeat = step.repeat.clone().filter(|repeat| repeat.times > REPETITIONS_MAX);
         let for_ = step.for_;
         let in_turn = step.in_turn.clone();
@@ -122,7 +124,7 @@ impl<'a> Events<'a> {
         let action = &mut fields[step.action.name()];
         if let Some(context) = action.get_mut("context") {
             let step = context.as_str().and_then(|name| self.numbers.get(name));
-            *context = step.map_or_else(|| context.clone(), |at| self.identities[*at].into());
+            *context = step.map_or_else(|| context.clone(), |index| self.identities[*index].into());
         }
         for selector in ["nodes", "between", "from", "to", "with"] {
             if let Some(selector) = action.get_mut(selector) {
@@ -132,13 +134,13 @@ impl<'a> Events<'a> {
         fields
     }
 
-    /// Sorts the parts of selectors, and gives clients their common names.
+    /// Sorts the terms of selectors, and replaces client names by their common names.
     fn normalize(&self, selector: &mut Json) {
-        if let Json::Array(parts) = selector {
-            for part in parts.iter_mut() {
-                self.normalize(part);
+        if let Json::Array(terms) = selector {
+            for term in terms.iter_mut() {
+                self.normalize(term);
             }
-            sort::by_key(parts, Json::to_string);
+            sort::by_key(terms, Json::to_string);
         } else if let Some(name) = selector.as_str().and_then(|text| self.clients.get(text.strip_prefix("client:")?)) {
             *selector = format!("client:{name}").into();
         }
@@ -147,14 +149,14 @@ impl<'a> Events<'a> {
     fn faults_by_node(&self) -> Vec<u64> {
         let timeline = &self.timeline;
         let spec = self.timeline.spec;
-        let mut all = Vec::new();
+        let mut hashes = Vec::new();
         let mut restarts = Vec::new();
-        let mut used = BTreeSet::new();
-        for (at, step) in spec.script.iter().enumerate().filter(|(_, step)| is_fault(step)) {
-            let mut fields = self.fields(at);
-            let Some(targets) = timeline.turns(at) else {
+        let mut paired_restarts = BTreeSet::new();
+        for (index, step) in spec.script.iter().enumerate().filter(|(_, step)| is_fault(step)) {
+            let mut fields = self.fields(index);
+            let Some(targets) = timeline.turns(index) else {
                 for fields in one_way_cuts(fields) {
-                    all.extend(self.begins(at).map(|begin| hash(&json!([self.time(begin), fields]))));
+                    hashes.extend(self.begins(index).map(|begin| hash(&json!([self.time(begin), fields]))));
                 }
                 continue;
             };
@@ -163,26 +165,31 @@ impl<'a> Events<'a> {
             fields[step.action.name()]["nodes"] = Json::Null;
             let fields = hash(&fields);
             for (target, delay) in targets {
-                for begin in self.begins(at).map(|begin| begin.plus(delay)) {
-                    let scheduled_end = step.for_.map(|lasts| begin.plus(lasts.0));
+                for begin in self.begins(index).map(|begin| begin.plus(delay)) {
+                    let scheduled_end = step.for_.map(|duration| begin.plus(duration.0));
                     let is_crash = matches!(step.action, Action::Crash(_));
-                    let restart = if is_crash { timeline.restart_after(&target, at, begin) } else { None };
+                    let restart = if is_crash { timeline.restart_after(&target, index, begin) } else { None };
                     let restart = restart.filter(|restart| {
                         scheduled_end.is_none_or(|end| timeline.begin(*restart).latest <= end.earliest)
                     });
                     let end = restart.map(|restart| timeline.begin(restart)).or(scheduled_end);
                     let event = hash(&json!([self.time(begin), end.map(|end| self.time(end)), fields, target]));
-                    used.extend(restart);
-                    if matches!(step.action, Action::Restart(_)) { restarts.push((at, event)) } else { all.push(event) }
+                    paired_restarts.extend(restart);
+                    if matches!(step.action, Action::Restart(_)) {
+                        restarts.push((index, event))
+                    } else {
+                        hashes.push(event)
+                    }
                 }
             }
         }
-        all.extend(restarts.into_iter().filter(|(at, _)| !used.contains(at)).map(|(_, event)| event));
-        all
+        hashes
+            .extend(restarts.into_iter().filter(|(index, _)| !paired_restarts.contains(index)).map(|(_, event)| event));
+        hashes
     }
 }
 
-/// A restart counts as a fault, since it is another way to say how long a crash lasts.
+/// Returns whether a step is a fault. A restart counts, since it is another way to specify how long a crash lasts.
 fn is_fault(step: &Step) -> bool {
     step.action.disturbs() || matches!(step.action, Action::Restart(_))
 }

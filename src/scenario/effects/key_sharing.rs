@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::scenario::spec::{ClientGroup, KeyChoice, Spec};
 
-/// Clients that share keys, directly or through others.
+/// A set of clients that share keys, directly or transitively.
 #[derive(Clone, Default)]
 pub(in crate::scenario) struct KeySharingClients<'a> {
     pub groups: Vec<&'a ClientGroup>,
@@ -25,30 +25,30 @@ impl<'a> KeySharingClients<'a> {
         if spec.clients.iter().any(may_use_any_key) || spec.clients.len() + usize::from(!scripted.is_empty()) <= 1 {
             return vec![KeySharingClients::everybody(spec)];
         }
-        // A sample, or an amount of data, changes the counts of keys.
+        // `sample` and `cluster.data` change the key counts.
         let is_scaled = spec.sample.is_some() || spec.cluster.data.is_some();
-        let counted = spec.clients.iter().filter_map(counted_keys);
+        let ranges = spec.clients.iter().filter_map(counted_keys);
         let prefixes: Vec<_> =
-            counted.map(|(prefix, count)| (prefix, if is_scaled { u32::MAX } else { count })).collect();
-        let of_groups = spec.clients.iter().map(|group| match named_keys(group) {
+            ranges.map(|(prefix, count)| (prefix, if is_scaled { u32::MAX } else { count })).collect();
+        let group_keys = spec.clients.iter().map(|group| match named_keys(group) {
             Some(keys) => families(keys.iter().map(String::as_str), &prefixes),
             None => counted_keys(group).map(|(prefix, _)| prefix).collect::<Vec<_>>(),
         });
-        let of_script = if !scripted.is_empty() { Some(families(scripted.into_iter(), &prefixes)) } else { None };
-        let mut parts: BTreeMap<usize, KeySharingClients<'a>> = BTreeMap::new();
-        for (at, part) in components(of_groups.chain(of_script)).into_iter().enumerate() {
-            let part = parts.entry(part).or_default();
-            part.groups.extend(spec.clients.get(at));
-            part.has_script |= at == spec.clients.len();
+        let script_keys = if !scripted.is_empty() { Some(families(scripted.into_iter(), &prefixes)) } else { None };
+        let mut sets: BTreeMap<usize, KeySharingClients<'a>> = BTreeMap::new();
+        for (index, set) in components(group_keys.chain(script_keys)).into_iter().enumerate() {
+            let set = sets.entry(set).or_default();
+            set.groups.extend(spec.clients.get(index));
+            set.has_script |= index == spec.clients.len();
         }
-        parts.into_values().collect()
+        sets.into_values().collect()
     }
 }
 
 impl Spec {
-    /// The groups of clients, in sets that have no key in common.
+    /// Partitions the client groups into sets that have no key in common.
     pub(crate) fn groups_by_shared_keys(&self) -> Vec<Vec<&ClientGroup>> {
-        KeySharingClients::partition(self).into_iter().map(|part| part.groups).collect()
+        KeySharingClients::partition(self).into_iter().map(|set| set.groups).collect()
     }
 }
 
@@ -60,7 +60,7 @@ fn named_keys(group: &ClientGroup) -> Option<&[String]> {
     }
 }
 
-/// The prefix and the number of a group's keys, if they are given by a count.
+/// Returns the prefix and count of a group's keys, if they are given by a count.
 fn counted_keys(group: &ClientGroup) -> Option<(&str, u32)> {
     if group.is_trace() {
         return None;
@@ -68,31 +68,31 @@ fn counted_keys(group: &ClientGroup) -> Option<(&str, u32)> {
     Some((&group.key_prefix, group.keys.count()?))
 }
 
-/// The keys, plus the prefix of each generated key range that may contain one of them.
+/// Returns `keys`, plus the prefix of each generated key range that may contain one of them.
 fn families<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]) -> Vec<&'k str> {
-    let among = |key: &'k str| {
+    let matching_prefixes = |key: &'k str| {
         prefixes.iter().filter_map(move |&(prefix, count)| {
             (1..=count).contains(&key.strip_prefix(prefix)?.parse().ok()?).then_some(prefix)
         })
     };
-    keys.flat_map(|key| among(key).chain([key])).collect()
+    keys.flat_map(|key| matching_prefixes(key).chain([key])).collect()
 }
 
-/// The connected component of each list, where two lists are connected if they share a name.
+/// Returns the connected component of each list, where two lists are connected if they share a name.
 fn components<'k>(lists: impl Iterator<Item = Vec<&'k str>>) -> Vec<usize> {
-    let mut numbers = Vec::new();
-    let mut first_with = BTreeMap::new();
-    for (at, names) in lists.enumerate() {
-        numbers.push(at);
+    let mut labels = Vec::new();
+    let mut first_list_by_name = BTreeMap::new();
+    for (index, names) in lists.enumerate() {
+        labels.push(index);
         for name in names {
-            match (numbers[at], numbers[*first_with.entry(name).or_insert(at)]) {
+            match (labels[index], labels[*first_list_by_name.entry(name).or_insert(index)]) {
                 (current, other) if current == other => {}
-                (current, other) if current == at => numbers[at] = other,
+                (current, other) if current == index => labels[index] = other,
                 (current, other) => {
-                    numbers.iter_mut().filter(|number| **number == current).for_each(|number| *number = other)
+                    labels.iter_mut().filter(|label| **label == current).for_each(|label| *label = other)
                 }
             }
         }
     }
-    numbers
+    labels
 }

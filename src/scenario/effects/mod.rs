@@ -1,8 +1,8 @@
-//! The effects of a scenario's clients and faults, independent of how its file spells them.
+//! Describes what a scenario's clients and faults do, independently of how the file expresses it.
 //!
 //! Analyses use this module instead of reading `mix`, a trace, or the `at`, `after`, `for` and `repeat` of steps.
-//! Whatever cannot be known before a run is treated conservatively: a trace that was not read has every kind of
-//! operation, and a fault with an unknown end outlasts the load.
+//! Anything that cannot be known before a run is treated conservatively: a trace that has not been loaded has every
+//! kind of operation, and a fault with an unknown end outlasts the load.
 
 mod clients;
 mod fingerprint;

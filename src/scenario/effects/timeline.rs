@@ -1,4 +1,4 @@
-//! When the steps of a script begin and end, as far as that is known before a run.
+//! Computes when the steps of a script start and end, as far as that can be known before a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,15 +10,16 @@ use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec::{Action, Spec, Step, TurnBy};
 
 const UNKNOWN: u64 = u64::MAX;
-/// How long a scripted client waits, unless its step says otherwise.
+/// The timeout of a scripted client, unless its step sets one.
 const TIMEOUT: Span = Span::from_secs(2);
-/// A step may wait for a crash that a later step ends. Each pass over the script resolves one more link of such a chain.
+/// The maximum number of passes over the script. A step may wait for a crash that a later step ends, and each pass
+/// resolves one more link of such a chain.
 const PASSES: usize = 4;
-/// The most restarts of a node that are examined in the search for one that certainly follows a crash. The search
-/// begins with the first restart that may follow the crash.
+/// The maximum number of a node's restarts to examine when searching for one that certainly follows a crash. The search
+/// starts at the first restart that may follow it.
 const RESTARTS_TRIED: usize = 8;
 
-/// A time of the run, in nanoseconds.
+/// Bounds on a point in time during the run, in nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct StepTime {
     pub earliest: u64,
@@ -45,26 +46,27 @@ impl StepTime {
         StepTime { earliest, latest, offset, ..self }
     }
 
-    /// A time between `least` and `most` nanoseconds later.
-    fn plus_range(self, [least, most]: [u64; 2], anchor: Anchor) -> StepTime {
-        if least == most {
-            return self.plus(least);
+    /// Returns a time between `min` and `max` nanoseconds later.
+    fn plus_range(self, [min, max]: [u64; 2], anchor: Anchor) -> StepTime {
+        if min == max {
+            return self.plus(min);
         }
-        let earliest = self.earliest.saturating_add(least);
-        let latest = self.latest.saturating_add(most);
+        let earliest = self.earliest.saturating_add(min);
+        let latest = self.latest.saturating_add(max);
         StepTime { earliest, latest, anchor: Some(anchor), offset: 0 }
     }
 }
 
-/// Nothing has to recover from a skew.
+/// Returns whether the cluster can recover only after the step ends. A clock skew needs no recovery.
 fn must_end(step: &Step) -> bool {
     step.action.may_last() && !matches!(step.action, Action::Skew(_))
 }
 
-/// The times of all steps of a script.
+/// The start and end times of all steps of a script.
 pub(crate) struct Timeline<'a> {
     pub(super) spec: &'a Spec,
     pub(super) name_table: &'a NameTable,
+    /// For each step, the index of the step that it waits for, if any.
     pub(super) awaited: Vec<Option<usize>>,
     /// For each step, the start of its chain of `after` dependencies. A step's first follower continues its chain, so
     /// that a search can skip a whole chain at once.
@@ -73,23 +75,24 @@ pub(crate) struct Timeline<'a> {
     begins: Vec<StepTime>,
     /// For each step, the end of its last repetition; `None` if nothing is known to end it.
     ends: Vec<Option<StepTime>>,
-    /// The steps that restart each target, by their earliest time.
+    /// The steps that restart each target, sorted by their earliest time.
     restarts: BTreeMap<String, Vec<usize>>,
 }
 
 impl<'a> Timeline<'a> {
     pub fn of(spec: &'a Spec, name_table: &'a NameTable) -> Timeline<'a> {
         let script = &spec.script;
-        let numbers = step_numbers(spec);
-        // A step that waits for a later one is an error, which a rule reports.
-        let awaited =
-            |(at, step): (usize, &Step)| numbers.get(&**step.after.as_ref()?).copied().filter(|awaited| *awaited < at);
+        let indices = step_numbers(spec);
+        // Waiting for a later step is an error, which validation reports.
+        let awaited = |(index, step): (usize, &Step)| {
+            indices.get(&**step.after.as_ref()?).copied().filter(|awaited| *awaited < index)
+        };
         let awaited: Vec<_> = script.iter().enumerate().map(awaited).collect();
         let mut chain_starts = Vec::with_capacity(script.len());
         let mut has_follower = vec![false; script.len()];
-        for (at, awaited) in awaited.iter().enumerate() {
+        for (index, awaited) in awaited.iter().enumerate() {
             let continued = awaited.filter(|awaited| !std::mem::replace(&mut has_follower[*awaited], true));
-            chain_starts.push(continued.map_or(at, |awaited| chain_starts[awaited]));
+            chain_starts.push(continued.map_or(index, |awaited| chain_starts[awaited]));
         }
         let begins = vec![StepTime::at(0); script.len()];
         let ends = vec![None; script.len()];
@@ -108,32 +111,32 @@ impl<'a> Timeline<'a> {
         self.begins[step]
     }
 
-    /// The latest end of a step; `u64::MAX` if that is unknown, or it has none.
+    /// Returns the latest end of a step, or `u64::MAX` if it is unknown or the step never ends.
     pub fn latest_end(&self, step: usize) -> u64 {
         self.ends[step].map_or(UNKNOWN, |end| end.latest)
     }
 
-    /// Whether every fault certainly ends while clients are still running. Without a `duration`, the run waits for all
-    /// faults that have an end.
+    /// Returns whether every fault certainly ends while clients are still running. Without a `duration`, the run waits
+    /// for all faults that have an end.
     pub fn heals(&self) -> bool {
         let is_in_time = |end: StepTime| self.spec.duration.is_none_or(|duration| end.latest <= duration.0);
         self.spec.script.iter().zip(&self.ends).all(|(step, end)| !must_end(step) || end.is_some_and(is_in_time))
     }
 
-    /// Whether nothing ends some fault, or only after the run.
+    /// Returns whether some fault never ends, or ends only after the run.
     pub fn has_endless_fault(&self) -> bool {
-        let run_ends = self.spec.duration.map_or(UNKNOWN, |duration| duration.0.saturating_add(self.spec.settle.0));
+        let run_end = self.spec.duration.map_or(UNKNOWN, |duration| duration.0.saturating_add(self.spec.settle.0));
         let mut faults = self.spec.script.iter().zip(&self.ends).filter(|(step, _)| must_end(step));
-        faults.any(|(step, end)| step.action.is_fault() && end.is_none_or(|end| end.earliest > run_ends))
+        faults.any(|(step, end)| step.action.is_fault() && end.is_none_or(|end| end.earliest > run_end))
     }
 
-    /// Whether the nodes of a crash may start again.
+    /// Returns whether the nodes of the step `crash` may restart.
     pub fn may_restart(&self, crash: usize) -> bool {
-        let restarts = |step: &Step| matches!(step.action, Action::Restart(_));
-        self.ends[crash].is_some() || self.spec.script.iter().any(restarts)
+        let is_restart = |step: &Step| matches!(step.action, Action::Restart(_));
+        self.ends[crash].is_some() || self.spec.script.iter().any(is_restart)
     }
 
-    /// The longest that one repetition of a step lasts, if that is known.
+    /// Returns the maximum duration of one repetition of a step, if known.
     pub fn lasts(&self, step: usize) -> Option<Span> {
         let begin = self.last_begin(step);
         let end = self.ends[step]?;
@@ -145,35 +148,43 @@ impl<'a> Timeline<'a> {
             .or((begin.anchor == end.anchor).then(|| Span(end.offset.saturating_sub(begin.offset))))
     }
 
-    /// Whether step `later` begins only after step `earlier` has ended, because it waits for it directly or indirectly.
+    /// Returns whether step `later` waits, directly or indirectly, for step `earlier` to end.
     pub fn waits_for(&self, later: usize, earlier: usize) -> bool {
-        let mut chain_ends = std::iter::successors(self.awaited[later], |at| self.awaited[self.chain_starts[*at]]);
+        let mut chain_ends =
+            std::iter::successors(self.awaited[later], |index| self.awaited[self.chain_starts[*index]]);
         chain_ends.any(|end| self.chain_starts[end] == self.chain_starts[earlier] && earlier <= end)
     }
 
-    /// The first restart that is sure to follow a crash of a target at this time.
-    pub(super) fn restart_after(&self, target: &str, crash: usize, crashed: StepTime) -> Option<usize> {
-        let is_sure = |restart: &usize| {
+    /// Returns the first restart step that certainly follows a crash of `target` at `crash_time`.
+    pub(super) fn restart_after(&self, target: &str, crash: usize, crash_time: StepTime) -> Option<usize> {
+        let follows_crash = |restart: &usize| {
             let begin = self.begins[*restart];
-            let follows_anchor = match crashed.anchor {
+            let follows_anchor = match crash_time.anchor {
                 Some(Anchor::EndOf(anchor)) => self.waits_for(*restart, anchor),
                 _ => false,
             };
-            // Steps of the same time run in the order of the script.
-            let crash_is_by =
-                if follows_anchor || begin.anchor == crashed.anchor { crashed.earliest } else { crashed.latest };
-            (crash_is_by, crash) < (begin.earliest, *restart)
+            // Simultaneous steps run in script order.
+            let crash_bound = if follows_anchor || begin.anchor == crash_time.anchor {
+                crash_time.earliest
+            } else {
+                crash_time.latest
+            };
+            (crash_bound, crash) < (begin.earliest, *restart)
         };
-        let of = |target: &str| {
+        let first_restart = |target: &str| {
             let target_restarts = self.restarts.get(target)?;
-            let first = target_restarts.partition_point(|restart| self.begins[*restart].earliest < crashed.earliest);
-            target_restarts[first..].iter().copied().take(RESTARTS_TRIED).find(is_sure)
+            let first = target_restarts.partition_point(|restart| self.begins[*restart].earliest < crash_time.earliest);
+            target_restarts[first..].iter().copied().take(RESTARTS_TRIED).find(follows_crash)
         };
-        of(target).into_iter().chain(of(EVERY_NODE)).min_by_key(|restart| self.begins[*restart].latest)
+        first_restart(target)
+            .into_iter()
+            .chain(first_restart(EVERY_NODE))
+            .min_by_key(|restart| self.begins[*restart].latest)
     }
 
-    /// For a step that acts on several nodes, each target with its delay from the step's start. `None` for other steps,
-    /// or if the times of the turns are unknown.
+    /// Returns each target of a per-node action with its delay from the step's start. Returns `None` for other steps,
+    /// or
+    /// if the times of the turns are unknown.
     pub(super) fn turns(&self, step: usize) -> Option<Vec<(String, u64)>> {
         let step = &self.spec.script[step];
         let selector = nodes_of(&step.action)?;
@@ -183,26 +194,23 @@ impl<'a> Timeline<'a> {
         let period = turns.wait.0?.0.saturating_add(step.for_.unwrap_or_default().0);
         let mut offsets = Vec::new();
         let mut seen = BTreeSet::new();
-        let mut turn_numbers = BTreeMap::new();
-        for part in &selector.0 {
-            for number in self
-                .name_table
-                .nodes_of(&Selector(vec![part.clone()]))?
-                .into_iter()
-                .filter(|number| seen.insert(*number))
+        let mut turn_indices = BTreeMap::new();
+        for term in &selector.0 {
+            for index in
+                self.name_table.nodes_of(&Selector(vec![term.clone()]))?.into_iter().filter(|index| seen.insert(*index))
             {
-                let node = &self.name_table.nodes[number];
+                let node = &self.name_table.nodes[index];
                 let turn_key =
                     if turns.by == TurnBy::Rack { (&node.region, &node.rack) } else { (&node.name, &node.name) };
-                let next = turn_numbers.len() as u64;
-                offsets.push((node.name.clone(), period.saturating_mul(*turn_numbers.entry(turn_key).or_insert(next))));
+                let next = turn_indices.len() as u64;
+                offsets.push((node.name.clone(), period.saturating_mul(*turn_indices.entry(turn_key).or_insert(next))));
             }
         }
         Some(offsets)
     }
 
-    /// The names of the nodes of a selector. If they depend on the ring or on a random choice, the selector itself is
-    /// used as the name.
+    /// Returns the names of the nodes that `selector` selects. If they depend on the ring or on a random choice, the
+    /// selector itself is used as the name.
     fn targets(&self, selector: &Selector) -> Vec<String> {
         match self.name_table.nodes_of(selector) {
             Some(nodes) => nodes.into_iter().map(|node| self.name_table.nodes[node].name.clone()).collect(),
@@ -217,32 +225,32 @@ impl<'a> Timeline<'a> {
     }
 
     fn follow_script(&mut self) {
-        for (at, step) in self.spec.script.iter().enumerate() {
-            self.begins[at] = match self.awaited[at] {
+        for (index, step) in self.spec.script.iter().enumerate() {
+            self.begins[index] = match self.awaited[index] {
                 None => StepTime::at(step.at.unwrap_or_default().0),
                 Some(awaited) => {
                     let unknown = self.begins[awaited].plus_range([0, UNKNOWN], Anchor::EndOf(awaited));
-                    let [least, most] = step.plus.as_ref().map_or([0; 2], bounds);
+                    let [min, max] = step.plus.as_ref().map_or([0; 2], bounds);
                     let waits_longer = step.awaits_recovery && self.spec.script[awaited].action.disturbs();
-                    let wait = [least, if waits_longer { UNKNOWN } else { most }];
-                    self.ends[awaited].unwrap_or(unknown).plus_range(wait, Anchor::BeginOf(at))
+                    let wait = [min, if waits_longer { UNKNOWN } else { max }];
+                    self.ends[awaited].unwrap_or(unknown).plus_range(wait, Anchor::BeginOf(index))
                 }
             };
-            if let Some(lengths) = self.lengths(at) {
-                self.ends[at] = Some(self.last_begin(at).plus_range(lengths, Anchor::EndOf(at)));
+            if let Some(durations) = self.lengths(index) {
+                self.ends[index] = Some(self.last_begin(index).plus_range(durations, Anchor::EndOf(index)));
             }
         }
     }
 
-    /// The least and the greatest length of a step; `None` for a fault that does not end by itself.
-    fn lengths(&self, at: usize) -> Option<[u64; 2]> {
-        let step = &self.spec.script[at];
+    /// Returns the minimum and maximum duration of a step, or `None` for a fault that does not end by itself.
+    fn lengths(&self, index: usize) -> Option<[u64; 2]> {
+        let step = &self.spec.script[index];
         if let Some(operation) = step.action.operation() {
-            let parts = if matches!(step.action, Action::Update(_)) { 2 } else { 1 };
+            let requests = if matches!(step.action, Action::Update(_)) { 2 } else { 1 };
             let timeout = operation.timeout.as_ref().map_or(Some(TIMEOUT), |timeout| timeout.0);
-            return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(parts))]);
+            return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(requests))]);
         }
-        let each = match &step.action {
+        let per_turn = match &step.action {
             Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_) => step.for_?.0,
             Action::Skew(_) | Action::Cut(_) | Action::Link(_) | Action::Load(_) => step.for_?.0,
             Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) | Action::Run(_) => {
@@ -253,43 +261,44 @@ impl<'a> Timeline<'a> {
                 unreachable!("an operation has its timeout")
             }
         };
-        let Some(turns) = &step.in_turn else { return Some([each; 2]) };
-        if let Some(last) = self.turns(at).and_then(|all| all.into_iter().map(|(_, delay)| delay).max()) {
-            return Some([last.saturating_add(each); 2]);
+        let Some(turns) = &step.in_turn else { return Some([per_turn; 2]) };
+        if let Some(last) = self.turns(index).and_then(|offsets| offsets.into_iter().map(|(_, delay)| delay).max()) {
+            return Some([last.saturating_add(per_turn); 2]);
         }
-        let period = turns.wait.0.map_or(UNKNOWN, |wait| wait.0).saturating_add(each);
-        Some([each, period.saturating_mul(self.name_table.nodes.len() as u64)])
+        let period = turns.wait.0.map_or(UNKNOWN, |wait| wait.0).saturating_add(per_turn);
+        Some([per_turn, period.saturating_mul(self.name_table.nodes.len() as u64)])
     }
 
-    /// Ends the crashes whose nodes are all restarted. Returns whether any end has changed.
+    /// Sets the end of each crash whose nodes are all restarted. Returns whether any end has changed.
     fn end_crashes(&mut self) -> bool {
         self.restarts.clear();
-        for (at, step) in self.spec.script.iter().enumerate() {
+        for (index, step) in self.spec.script.iter().enumerate() {
             let Action::Restart(restart) = &step.action else { continue };
-            // A random selector may pick different nodes each time that it is drawn.
+            // A random selector may pick different nodes each time it is evaluated.
             let targets = match &restart.nodes.0[..] {
                 [Select::All] => vec![EVERY_NODE.into()],
-                parts if parts.iter().any(|part| matches!(part, Select::Some(..))) => Vec::new(),
+                terms if terms.iter().any(|term| matches!(term, Select::Some(..))) => Vec::new(),
                 _ => self.targets(&restart.nodes),
             };
             for target in targets {
-                self.restarts.entry(target).or_default().push(at);
+                self.restarts.entry(target).or_default().push(index);
             }
         }
         let begins = &self.begins;
-        for all in self.restarts.values_mut() {
-            sort::by_key(all, |at| (begins[*at].earliest, *at));
+        for steps in self.restarts.values_mut() {
+            sort::by_key(steps, |index| (begins[*index].earliest, *index));
         }
         let mut has_changed = false;
         if !self.restarts.is_empty() {
-            for (at, step) in self.spec.script.iter().enumerate() {
+            for (index, step) in self.spec.script.iter().enumerate() {
                 let (Action::Crash(crash), None) = (&step.action, &step.in_turn) else { continue };
-                let restart = |target: &String| Some(self.begins[self.restart_after(target, at, self.last_begin(at))?]);
+                let restart =
+                    |target: &String| Some(self.begins[self.restart_after(target, index, self.last_begin(index))?]);
                 let restarts: Option<Vec<StepTime>> = self.targets(&crash.nodes).iter().map(restart).collect();
-                let last = restarts.and_then(|all| all.into_iter().max_by_key(|time| time.latest));
-                let scheduled_end = if step.for_.is_some() { self.ends[at] } else { None };
+                let last = restarts.and_then(|times| times.into_iter().max_by_key(|time| time.latest));
+                let scheduled_end = if step.for_.is_some() { self.ends[index] } else { None };
                 let end = scheduled_end.into_iter().chain(last).min_by_key(|end| end.latest);
-                has_changed |= std::mem::replace(&mut self.ends[at], end) != end;
+                has_changed |= std::mem::replace(&mut self.ends[index], end) != end;
             }
         }
         has_changed
@@ -299,11 +308,11 @@ impl<'a> Timeline<'a> {
 /// The target of a restart of `all`. No node has this name.
 const EVERY_NODE: &str = "*";
 
-/// The nodes of an action that does the same to each of them.
+/// Returns the node selector of an action that applies to each of its nodes separately.
 fn nodes_of(action: &Action) -> Option<&Selector> {
     match action {
         Action::Crash(crash) => Some(&crash.nodes),
-        Action::Restart(only) | Action::Pause(only) => Some(&only.nodes),
+        Action::Restart(target) | Action::Pause(target) => Some(&target.nodes),
         Action::Slow(slow) => Some(&slow.nodes),
         Action::DiskError(error) => Some(&error.nodes),
         Action::Wipe(wipe) => Some(&wipe.nodes),

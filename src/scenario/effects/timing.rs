@@ -1,7 +1,8 @@
-//! How long things can take without faults. Every argument about time takes its bounds from here.
+//! Bounds on how long things take without faults. All reasoning about time takes its bounds from here.
 //!
-//! The patterns name all fields, without `..`, so a new field does not compile until it is classified. A queue has no
-//! bound. Whether one has drained by the end of a run is seen in the run, which is inconclusive otherwise.
+//! The patterns list all fields, without `..`, so a new field does not compile until it is classified. Queueing delay
+//! is
+//! unbounded. Whether a queue has drained by the end is checked in the run itself, which is inconclusive otherwise.
 
 use crate::kernel::math::ln;
 use crate::kernel::time::Span;
@@ -21,10 +22,10 @@ const SLOW_TAIL: f64 = 1e-9;
 const SERIES_TAIL: f64 = 0.05;
 /// The assumed minimum of measured delays, and their assumed length in a series, in nanoseconds.
 const MEASURED: [f64; 2] = [1e3, 2e8];
-/// The periods in which gossip brings a heartbeat or a refutation to all nodes of a small cluster.
+/// The number of gossip periods in which a heartbeat or a refutation reaches all nodes of a small cluster.
 const SPREADING_PERIODS: u64 = 3;
 
-/// The times of a scenario. Numbers are in nanoseconds, and infinite where nothing bounds them.
+/// The timing bounds of a scenario. Plain numbers are in nanoseconds, and infinite where there is no bound.
 pub(crate) struct Timing<'a> {
     messages: Messages<'a>,
     disk: Disk<'a>,
@@ -35,7 +36,7 @@ pub(crate) struct Timing<'a> {
 struct Messages<'a> {
     between_nodes: Vec<&'a Delay>,
     of_clients: Vec<&'a Delay>,
-    /// Whether further delays are in a file.
+    /// Whether additional delays come from a file of round trips.
     are_measured: bool,
     can_queue: bool,
     /// Whether a message waits for earlier ones of any leg.
@@ -54,7 +55,7 @@ struct Requests {
     forward_timeout: Option<Span>,
     shortest_timeout: Option<Span>,
     can_queue: bool,
-    /// The longest time from the arrival of any request to its reply, and that of a put.
+    /// The maximum time from arrival to reply: for any request, and for a put.
     longest_stay: [Option<Span>; 2],
 }
 
@@ -75,12 +76,12 @@ impl<'a> Messages<'a> {
             loss: _,
             duplicate: _,
         } = network;
-        let near = || [within_region].into_iter().chain(within_rack);
-        let mut all = Messages {
-            between_nodes: near().chain(between_regions).collect(),
+        let local_delays = || [within_region].into_iter().chain(within_rack);
+        let mut messages = Messages {
+            between_nodes: local_delays().chain(between_regions).collect(),
             of_clients: match client {
                 Some(delay) => [delay].into_iter().chain(between_regions).collect(),
-                None => near().chain(between_regions).collect(),
+                None => local_delays().chain(between_regions).collect(),
             },
             are_measured: round_trips.is_some(),
             can_queue: bandwidth.0.is_some(),
@@ -89,19 +90,19 @@ impl<'a> Messages<'a> {
             reconnect_every: reconnect_every.0.unwrap_or_default(),
         };
         for Link { delay, bandwidth, fifo, between: _, from: _, to: _, loss: _, duplicate: _ } in links {
-            all.between_nodes.extend(delay);
-            all.of_clients.extend(delay);
-            all.can_queue |= bandwidth.as_ref().is_some_and(|limit| limit.0.is_some());
-            all.are_ordered |= *fifo == Some(true);
+            messages.between_nodes.extend(delay);
+            messages.of_clients.extend(delay);
+            messages.can_queue |= bandwidth.as_ref().is_some_and(|limit| limit.0.is_some());
+            messages.are_ordered |= *fifo == Some(true);
         }
-        all
+        messages
     }
 
-    /// The delay between nodes with this tail probability. A delay from a file counts as `measured`.
+    /// Returns the largest delay between nodes at tail probability `tail`. A delay from a file counts as `measured`.
     fn slowest(&self, legs: &[Leg], tail: f64, measured: f64) -> f64 {
         let legs = if self.are_ordered { &Leg::ALL[..] } else { legs };
-        let of_legs = legs.iter().map(|leg| slowest(&self.between_nodes, *leg, tail, measured));
-        of_legs.chain(self.are_measured.then_some(measured)).fold(0.0, f64::max)
+        let leg_delays = legs.iter().map(|leg| slowest(&self.between_nodes, *leg, tail, measured));
+        leg_delays.chain(self.are_measured.then_some(measured)).fold(0.0, f64::max)
     }
 }
 
@@ -116,18 +117,18 @@ impl<'a> Disk<'a> {
             write,
             cache,
             throughput,
-            // These shape the queue, which has no bound as soon as an access takes time.
+            // These affect only the queue, which is unbounded as soon as an access takes time.
             workers: _,
             workers_per: _,
             write_workers: _,
             queue: _,
             background: _,
             reads_before_writes: _,
-            // These can only bring an acknowledgement forward.
+            // These can only make an acknowledgement earlier.
             flush: _,
             buffer: _,
             keys_in_memory: _,
-            // It acts only under a fault.
+            // This has an effect only under a fault.
             stops_on_error: _,
         } = storage;
         let hit = cache.as_on().map(|Cache { hit, count: _ }| hit);
@@ -189,12 +190,12 @@ impl<'a> Timing<'a> {
             coordination,
             storage,
             cpu,
-            // The periods of background work are compared with `series`, and capacities divide its accesses.
+            // Background periods are compared with `round_duration`, and node capacities divide its accesses.
             membership: _,
             anti_entropy: _,
             hints: _,
             nodes: _,
-            // These decide which messages and accesses there are, and not how long one takes.
+            // These determine which messages and accesses occur, but not how long each takes.
             spares: _,
             regions: _,
             racks: _,
@@ -219,14 +220,14 @@ impl<'a> Timing<'a> {
     }
 
     pub fn fastest_client_message(&self) -> f64 {
-        let of_delay = |delay| {
+        let fastest_legs = |delay| {
             [Leg::ClientRequest, Leg::ClientResponse]
                 .map(|leg| of_leg(delay, leg).map_or(MEASURED[0], |dist| dist.quantile(FAST_TAIL)))
         };
-        self.messages.of_clients.iter().copied().flat_map(of_delay).fold(f64::INFINITY, f64::min)
+        self.messages.of_clients.iter().copied().flat_map(fastest_legs).fold(f64::INFINITY, f64::min)
     }
 
-    /// The longest time until a node has an answer that needs no storage.
+    /// Returns the maximum time until a node gets a response that needs no storage access.
     fn round_trip(&self, legs: &[Leg]) -> f64 {
         if self.messages.can_queue || self.requests.can_queue {
             f64::INFINITY
@@ -235,14 +236,14 @@ impl<'a> Timing<'a> {
         }
     }
 
-    /// Whether a put may go to a second coordinator while the first is only slow.
+    /// Returns whether a put may be forwarded to a second coordinator while the first is merely slow.
     pub fn forwards_again(&self, has_faults: bool) -> bool {
         self.requests
             .forward_timeout
             .is_some_and(|timeout| has_faults || self.round_trip(&[Leg::Forward]) >= timeout.0 as f64)
     }
 
-    /// Whether a healthy replica may answer too late, and be suspected for it.
+    /// Returns whether a healthy replica may respond too late, and be suspected as a result.
     pub fn may_answer_late(&self) -> bool {
         self.requests.shortest_timeout.is_some_and(|timeout| {
             self.disk.has_limited_throughput
@@ -251,7 +252,7 @@ impl<'a> Timing<'a> {
         })
     }
 
-    /// The longest time from the arrival of a request to its reply.
+    /// Returns the maximum time from the arrival of a request to its reply.
     pub fn longest_request(&self) -> Option<Span> {
         self.requests.longest_stay[0]
     }
@@ -260,16 +261,17 @@ impl<'a> Timing<'a> {
         self.requests.longest_stay[1]
     }
 
-    /// How long a connection may stay stalled after a cut, or else after a loss, that began at most `since` ago.
+    /// Returns how long a connection may stay stalled after a cut, or else a packet loss, that began at most `since`
+    /// ago.
     pub fn longest_stall(&self, is_cut: bool, since: Span) -> Span {
         let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
         rules.map_or(Span::ZERO, |rules| rules.max_recovery_delay(since).max(self.messages.reconnect_every))
     }
 
-    /// How long a node may go on suspecting a peer that answers again.
+    /// Returns how long a node may keep suspecting a peer that is responding again.
     pub fn distrust(&self) -> Span {
         let spread = |every: Span| every.0.saturating_mul(SPREADING_PERIODS);
-        // The fields without a name decide only when a suspicion begins.
+        // The ignored fields determine only when a suspicion begins.
         Span(match self.detector {
             Detector::Perfect => 0,
             Detector::Local { retry_every, failures: _ } | Detector::Gossiped { retry_every, failures: _ } => {
@@ -288,14 +290,14 @@ impl<'a> Timing<'a> {
         })
     }
 
-    /// How long a round of background work takes that has so many messages and accesses, one after the other.
+    /// Returns the duration of a background round with this many sequential messages and storage accesses.
     pub fn series(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
         let message = self.messages.slowest(&[leg], SERIES_TAIL, MEASURED[1]);
         Span((f64::from(messages) * message + accesses * self.disk.access()) as u64)
     }
 }
 
-/// About how long peers take to suspect an unresponsive node. Detectors based on requests take almost no time.
+/// Estimates how long peers take to suspect an unresponsive node. Request-based detectors take almost no time.
 pub(crate) fn detection_time(detector: Detector) -> Span {
     match detector {
         Detector::Phi { threshold, heartbeat_every, .. } => {
@@ -307,7 +309,9 @@ pub(crate) fn detection_time(detector: Detector) -> Span {
 }
 
 impl Spec {
-    /// This scenario at speeds that void no argument about time: nodes take none, and clients are far away.
+    /// Returns this scenario with timing that satisfies every timing assumption: nodes take no time, and clients are
+    /// far
+    /// away.
     pub(crate) fn with_harmless_speeds(&self) -> Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);
@@ -317,7 +321,7 @@ impl Spec {
         self.with_speeds_of(&ideal)
     }
 
-    /// This scenario on the machines and the network of another. Its protocol and its faults stay.
+    /// Returns this scenario with the machine and network speeds of `other`. Its protocol and faults are unchanged.
     pub(crate) fn with_speeds_of(&self, other: &Spec) -> Spec {
         let mut spec = self.clone();
         let network = &self.network;

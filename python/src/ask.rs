@@ -1,4 +1,4 @@
-//! `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
+//! Bindings for `drill`, `predict`, `shrink` and `trace`. They return the command line's output, or `None` if stopped.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use crate::stop::Stop;
 use crate::stored::WIDTH;
 use crate::what::{What, Which};
 
-/// The name and the text of the scenario that `dynamo-sim drill --write` writes.
+/// Returns the file name and text of the scenario that `dynamo-sim drill --write` writes.
 #[pyfunction]
 pub fn drills(py: Python<'_>, what: What, names: Vec<String>) -> PyResult<(String, String)> {
     detached(py, || {
@@ -21,8 +21,8 @@ pub fn drills(py: Python<'_>, what: What, names: Vec<String>) -> PyResult<(Strin
     })
 }
 
-/// What `dynamo-sim predict` prints as JSON, CSV and text. `model` is the number of trials, their seed, and whether every R and
-/// W are asked for; `simulate` is `nothing`, `scenario` or `ladder`.
+/// Returns the output of `dynamo-sim predict` as JSON, CSV and text. `model` is the number of trials, their seed, and
+/// whether to predict every R and W. `simulate` is `nothing`, `scenario` or `ladder`.
 #[pyfunction(name = "predict")]
 pub fn prediction(
     py: Python<'_>,
@@ -47,14 +47,15 @@ pub fn prediction(
     })
 }
 
-/// Nodes, operations, faults, and the duration in milliseconds.
+/// The number of nodes, operations and faults, and the duration in milliseconds.
 type Sizes = (usize, usize, usize, f64);
 
-/// A smaller scenario, what it violates, how that looks, how large it was and is, the runs that it took, and whether nothing
-/// smaller was left to try.
+/// The reduced scenario, the violated property or expectation, a description of the violation, the sizes before and
+/// after, the number of runs, and whether no smaller candidate was left to try.
 type Shrunk = (String, String, String, (Sizes, Sizes), u64, bool);
 
-/// Does what `dynamo-sim shrink` does. `test_in` asks for a regression test, and is the directory of its file.
+/// Shrinks a failing run, like `dynamo-sim shrink`. `search` is the property and the budget. If `test_in` is given, the
+/// result is a regression test for a file in that directory.
 #[pyfunction(name = "shrink")]
 pub fn shrunk(
     py: Python<'_>,
@@ -70,20 +71,27 @@ pub fn shrunk(
         options.property = search.0.as_deref().map(parse::property).transpose()?;
         options.budget = search.1;
         options.as_test = test_in.is_some();
-        let found = caught("while shrinking", || what.one(which)?.host(host).shrink_with(&options))?;
-        let size =
+        let counterexample = caught("while shrinking", || what.one(which)?.host(host).shrink_with(&options))?;
+        let size_tuple =
             |size: ScenarioSize| (size.nodes, size.operations, size.faults, size.duration.as_nanos() as f64 / 1e6);
-        let test = test_in.as_deref().and_then(|directory| found.test_in(directory));
-        let text = test.unwrap_or_else(|| found.json_with_files_in(what.directory()));
-        let sizes = (size(found.size_before()), size(found.size()));
-        Ok((text, found.violated().into(), found.example().into(), sizes, found.run_count(), found.is_smallest()))
+        let test = test_in.as_deref().and_then(|directory| counterexample.test_in(directory));
+        let text = test.unwrap_or_else(|| counterexample.json_with_files_in(what.directory()));
+        let sizes = (size_tuple(counterexample.size_before()), size_tuple(counterexample.size()));
+        Ok((
+            text,
+            counterexample.violated().into(),
+            counterexample.example().into(),
+            sizes,
+            counterexample.run_count(),
+            counterexample.is_smallest(),
+        ))
     })
 }
 
-/// Keys, nodes, operations and kinds of events.
+/// The keys, nodes, operations and event kinds to include in a trace.
 type Filter = (Vec<String>, Vec<String>, Vec<String>, Vec<String>);
 
-/// The lines of `dynamo-sim trace --format json`. `times` are the start and the end.
+/// Returns the lines of `dynamo-sim trace --format json`. `times` is the start and end time.
 #[pyfunction(name = "trace")]
 pub fn traced(
     py: Python<'_>,
@@ -94,8 +102,8 @@ pub fn traced(
     all: bool,
     stop: &Stop,
 ) -> PyResult<Option<Vec<String>>> {
-    let time = |text: &Option<String>| text.as_deref().map(parse::duration).transpose();
-    let (from, to) = detached(py, || Ok((time(&times.0)?, time(&times.1)?)))?;
+    let parse_time = |text: &Option<String>| text.as_deref().map(parse::duration).transpose();
+    let (from, to) = detached(py, || Ok((parse_time(&times.0)?, parse_time(&times.1)?)))?;
     if let (Some(start), Some(end)) = times
         && from > to
     {

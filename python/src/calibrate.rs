@@ -1,4 +1,4 @@
-//! `import` and `fit`.
+//! Bindings for `import` and `fit`, which model a scenario on a real cluster.
 
 use pyo3::prelude::*;
 
@@ -9,7 +9,7 @@ use crate::figures::Drawing;
 use crate::stop::Stop;
 use crate::what::What;
 
-/// A path, or a name with the text itself.
+/// An input file: a path, or a name and the file's contents.
 #[derive(FromPyObject)]
 pub struct File(String, Option<String>);
 
@@ -38,10 +38,11 @@ pub struct Options {
     overrides: Vec<(String, String)>,
 }
 
-/// Subject, text and source.
+/// The subject, text and source of each finding.
 type Findings = Vec<(String, String, String)>;
 
-/// The scenario, what was taken, assumed and not simulated, the warnings, and the unknown delays.
+/// Imports a cluster's files. Returns the scenario, four lists of findings (taken from the files, assumed, not
+/// simulated, and warnings), and the unknown delays.
 #[pyfunction]
 pub fn import_files(
     py: Python<'_>,
@@ -65,15 +66,15 @@ pub fn import_files(
         options.remote_round_trip = given.remote_round_trip.as_deref().map(parse::duration).transpose()?;
         let files: Vec<InputFile> = files.iter().map(File::read).collect::<Result<_, _>>()?;
         let import = Import::new(&files, &options)?;
-        let tuple = |finding: &Finding| (finding.subject.clone(), finding.text.clone(), finding.source.clone());
+        let to_tuple = |finding: &Finding| (finding.subject.clone(), finding.text.clone(), finding.source.clone());
         let findings = [import.taken(), import.assumed(), import.not_simulated(), import.warnings()]
-            .map(|list| list.iter().map(tuple).collect());
+            .map(|list| list.iter().map(to_tuple).collect());
         Ok((import.scenario_json().into(), findings, import.unknown_delays().into()))
     })
 }
 
-/// The best fit, the scenario with the range, the JSON and the CSV of `dynamo-sim fit`, and its figure;
-/// `None` if it was stopped.
+/// Fits delays, like `dynamo-sim fit`. Returns the best-fit scenario, the scenario with the range of fits, the JSON
+/// and CSV output, and the figure, or `None` if stopped.
 #[pyfunction]
 pub fn fit(
     py: Python<'_>,
@@ -88,9 +89,12 @@ pub fn fit(
         options.free = search.0;
         options.samples = search.1.unwrap_or(options.samples);
         options.budget = search.2.unwrap_or(options.budget);
-        let add = |all: Measurements, (label, file): &(String, File)| all.with(label, &file.read()?);
-        let fit =
-            what.scenario()?.host(host).fit_with(&measured.iter().try_fold(Measurements::default(), add)?, &options)?;
+        let add_file =
+            |measurements: Measurements, (label, file): &(String, File)| measurements.with(label, &file.read()?);
+        let fit = what
+            .scenario()?
+            .host(host)
+            .fit_with(&measured.iter().try_fold(Measurements::default(), add_file)?, &options)?;
         let scenario = fit.scenario_json(Some(what.directory()))?;
         let figure = fit.figure();
         let range = fit.range_json(Some(what.directory()))?;

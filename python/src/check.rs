@@ -1,4 +1,4 @@
-//! `check`, in this process or with seeds that the Python half distributes.
+//! Bindings for `check`, either in this process or with seeds distributed by the Python package.
 
 use pyo3::prelude::*;
 use pyo3::types::PyIterator;
@@ -9,10 +9,10 @@ use crate::error::detached;
 use crate::stop::Stop;
 use crate::what::What;
 
-/// What `dynamo-sim check` prints as JSON and as text.
+/// The output of `dynamo-sim check` as JSON and as text.
 type Shown = (String, String);
 
-/// Seeds, each with its record.
+/// Each seed with its serialized result.
 type Records = Vec<(u64, Vec<u8>)>;
 
 fn shown(check: Check) -> Shown {
@@ -25,13 +25,13 @@ fn options(as_is: bool) -> CheckOptions {
     options
 }
 
-/// Judges all seeds in threads.
+/// Checks all seeds on `jobs` threads.
 #[pyfunction]
 pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
     stop.work(py, jobs, |host| what.scenario()?.host(host).check_with(&options(as_is)).map(shown))
 }
 
-/// Tries every small story in threads. `limits` are the most faults and the most stories.
+/// Checks all small executions on `jobs` threads. `limits` is the maximum number of faults and of executions.
 #[pyfunction]
 pub fn check_exhaustively(
     py: Python<'_>,
@@ -47,7 +47,7 @@ pub fn check_exhaustively(
     })
 }
 
-/// The seeds of a check.
+/// A check whose seeds can be evaluated separately, such as in worker processes.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 pub struct CheckPlan(dynamo_sim::CheckPlan);
 
@@ -63,17 +63,18 @@ impl CheckPlan {
         self.0.seeds().to_vec()
     }
 
-    /// Name and hash of each data file.
+    /// The name and hash of each data file.
     #[getter]
     fn data(&self) -> Vec<(String, String)> {
         self.0.data_files().into_iter().collect()
     }
 
+    /// Checks the given seeds and returns their records for `finish`.
     fn judge(&self, py: Python<'_>, seeds: Vec<u64>, stop: &Stop) -> PyResult<Option<Records>> {
         stop.work(py, 1, |host| Ok(seeds.iter().copied().zip(self.0.clone().host(host).judge(&seeds)?).collect()))
     }
 
-    /// Adds up the records as they come. If the iterator raises an exception, the remaining ones count as missing.
+    /// Aggregates the records as they arrive. If the iterator raises an exception, the remaining ones count as missing.
     fn finish(&self, py: Python<'_>, records: Py<PyIterator>, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
         let next = || Python::attach(|py| records.bind(py).clone().next()?.ok()?.extract::<Vec<u8>>().ok());
         stop.work(py, jobs, |host| self.0.clone().host(host).finish(std::iter::from_fn(next)).map(shown))

@@ -1,4 +1,4 @@
-//! Errors as the exceptions of the Python half, which defines them all.
+//! Converts Rust errors into exceptions, all of which are defined by the Python package.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -7,7 +7,8 @@ use pyo3::prelude::*;
 
 use dynamo_sim::{Error, Problem};
 
-/// `PolicyError` for a policy, `OutputError` for results, and otherwise `ScenarioError` with line, column, path and message of each problem.
+/// Converts an error to `PolicyError` if a policy failed, to `OutputError` if it concerns results or is an internal
+/// bug, and otherwise to `ScenarioError` with the line, column, path and message of each problem.
 pub fn raise(py: Python<'_>, error: &Error) -> PyErr {
     let text = match error {
         _ if error.is_of_a_policy() => return exception(py, "PolicyError", (error.reason(),)),
@@ -17,27 +18,29 @@ pub fn raise(py: Python<'_>, error: &Error) -> PyErr {
         Error::SeveralSettings { count, .. } => format!("{count} settings: choose one with `setting`"),
         _ => error.reason(),
     };
-    let tuple = |problem: Problem| {
+    let to_tuple = |problem: Problem| {
         let (line, column) = problem.position.unzip();
         (line, column, problem.path, problem.message)
     };
-    exception(py, "ScenarioError", (text, error.problems().into_iter().map(tuple).collect::<Vec<_>>()))
+    exception(py, "ScenarioError", (text, error.problems().into_iter().map(to_tuple).collect::<Vec<_>>()))
 }
 
+/// Instantiates the exception `class` of `dynamo_sim._errors`.
 pub fn exception<'py>(py: Python<'py>, class: &str, arguments: impl PyCallArgs<'py>) -> PyErr {
-    let made = py.import("dynamo_sim._errors").and_then(|module| module.getattr(class)?.call1(arguments));
-    made.map_or_else(|error| error, PyErr::from_value)
+    let instance = py.import("dynamo_sim._errors").and_then(|module| module.getattr(class)?.call1(arguments));
+    instance.map_or_else(|error| error, PyErr::from_value)
 }
 
-/// Does some work without the interpreter's lock, and raises its error.
+/// Calls `work` with the GIL released, and converts its error to an exception.
 pub fn detached<T: Send>(py: Python<'_>, work: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
     py.detach(work).map_err(|error| raise(py, &error))
 }
 
-/// Catches the failure of a policy in a trace or in shrinking, which let it unwind. `place` begins its message.
-pub fn caught<T>(place: &str, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+/// Converts a policy's panic into an error prefixed with `context`. Tracing and shrinking need this because they let
+/// such panics unwind.
+pub fn caught<T>(context: &str, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
-        let error = payload.downcast_ref::<String>().map(|message| Error::Bug(format!("{place}: {message}")));
+        let error = payload.downcast_ref::<String>().map(|message| Error::Bug(format!("{context}: {message}")));
         Err(error.filter(Error::is_of_a_policy).unwrap_or_else(|| resume_unwind(payload)))
     })
 }

@@ -1,4 +1,4 @@
-//! Figures, which the Python half draws again with other options.
+//! Bindings for figures, which the Python package can render again with different options.
 
 use std::path::PathBuf;
 
@@ -58,13 +58,13 @@ impl Drawing {
         self.0.name()
     }
 
-    /// Its title, SVG, caption and CSV.
+    /// Returns the figure's title, SVG, caption and CSV.
     fn parts(&self, py: Python<'_>) -> PyResult<(&str, String, String, Vec<u8>)> {
         let figure = &self.0;
         detached(py, || Ok((figure.title(), figure.svg(&Layout::default())?, figure.caption(), figure.csv())))
     }
 
-    /// Writes it as `pdf`, `png`, `csv`, `md`, `tex` or else SVG, and returns what to know about the options.
+    /// Writes the figure as `pdf`, `png`, `csv`, `md`, `tex` or otherwise SVG. Returns notices about the options.
     fn save(&self, py: Python<'_>, path: PathBuf, format: &str, options: Options) -> PyResult<Vec<String>> {
         detached(py, || {
             let mut figure = self.0.clone();
@@ -91,7 +91,7 @@ pub enum Choice {
     Metric(Vec<String>, Option<String>, Option<String>, bool, Option<String>, Vec<(String, String)>),
 }
 
-/// The chosen figures of the results in a directory, or all.
+/// Builds the selected figures for the results in a directory, or all figures if `choice` is `None`.
 #[pyfunction]
 pub fn drawings(
     py: Python<'_>,

@@ -1,7 +1,7 @@
-//! The simulator for Python: a scenario in, files of results out. They are those of the command line, byte for byte, and
-//! what has a form of its own in Python is made from them there.
+//! The native extension of the Python package. It simulates scenarios and returns result files that are byte-identical
+//! to those of the command line. The Python package builds its own objects from these files.
 
-// The macros of pyo3 make functions without comments of their own.
+// pyo3's macros generate undocumented functions.
 #![allow(missing_docs)]
 #![expect(clippy::disallowed_macros, reason = "the policies of a run find each other by its thread")]
 
@@ -52,31 +52,31 @@ mod _native {
     #[pymodule_export]
     use super::stored::{Stored, choose, compare, save, screen, series, slices, values};
 
-    /// Name and version of the simulator.
+    /// Returns the simulator's name and version.
     #[pyfunction(name = "program")]
     fn name_and_version() -> String {
         dynamo_sim::program()
     }
 
-    /// The CPUs that this process may use, within its affinity mask and the quota of its control group.
+    /// Returns the number of CPUs this process may use, given its affinity mask and cgroup quota.
     #[pyfunction]
     fn cpus() -> usize {
         Threads::default().threads()
     }
 
-    /// The size of the largest scenario that is read.
+    /// Returns the maximum size of a scenario file, in bytes.
     #[pyfunction]
     fn max_bytes() -> usize {
         dynamo_sim::Scenario::MAX_BYTES
     }
 
-    /// The JSON Schema of scenarios.
+    /// Returns the JSON Schema of scenario files.
     #[pyfunction]
     fn schema() -> String {
         dynamo_sim::schema()
     }
 
-    /// The HTML page of the results in a directory.
+    /// Returns the HTML report for the results in a directory.
     #[pyfunction]
     fn html(py: Python<'_>, directory: &str) -> PyResult<String> {
         detached(py, || Results::open(directory)?.report())

@@ -1,4 +1,4 @@
-//! `nines`: what the command line writes.
+//! Binding for `nines`, which returns the same data that the command line writes.
 
 use std::path::PathBuf;
 
@@ -11,11 +11,11 @@ use crate::stop::Stop;
 use crate::stored::WIDTH;
 use crate::what::What;
 
-/// JSON, CSV, the figures, the likeliest loss of each setting, and the screen.
+/// The JSON, the CSV, the figures, the likeliest loss of each setting, and the text output.
 type Estimates = (String, Vec<u8>, Vec<Drawing>, Vec<Option<String>>, String);
 
-/// Does what `dynamo-sim nines` does. `goal` is the precision and the budget; `out` is a directory to write into, and
-/// whether to overwrite it. Returns `None` if it was stopped.
+/// Estimates durability and availability, like `dynamo-sim nines`. `goal` is the precision and the budget. `out` is
+/// the output directory and whether to overwrite it. Returns `None` if stopped.
 #[pyfunction(name = "nines")]
 pub fn estimate(
     py: Python<'_>,

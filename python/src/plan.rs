@@ -1,4 +1,5 @@
-//! The runs of a scenario, which the Python half distributes over threads or processes.
+//! Bindings for planning and simulating a scenario's runs, which the Python package distributes over threads or
+//! processes.
 
 #![expect(clippy::disallowed_types, reason = "Python shares its objects between threads")]
 
@@ -12,38 +13,39 @@ use crate::error::{detached, exception};
 use crate::stop::Stop;
 use crate::what::What;
 
-/// Files by name.
+/// The name and contents of each file.
 type Files = Vec<(String, Vec<u8>)>;
 
-/// Whether a setting is to be chosen, the bounds, the metric to rank by, the precision, and the budget.
+/// Whether to choose a setting, the bounds, the metric to rank by, the precision, and the budget.
 #[derive(FromPyObject, Default)]
 pub struct Goal(bool, Vec<String>, Option<String>, Option<String>, Option<u64>);
 
-/// A sweep that goes on in a directory; nothing once it is finished.
+/// A sweep that is being written to a directory. Holds `None` once it is finished.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 pub struct Ongoing(Mutex<Option<SweepWriter>>);
 
 impl Ongoing {
-    /// `work` returns `None` if it finds no sweep.
+    /// Calls `work` with the GIL released. `work` returns `None` if the sweep is already finished, which raises
+    /// `OutputError`.
     fn with<T: Send>(
         &self,
         py: Python<'_>,
         work: impl FnOnce(&mut Option<SweepWriter>) -> Option<Result<T, Error>> + Send,
     ) -> PyResult<T> {
-        let done = detached(py, || self.0.lock().ok().and_then(|mut writer| work(&mut writer)).transpose())?;
-        done.ok_or_else(|| exception(py, "OutputError", ("the sweep is finished or damaged",)))
+        let result = detached(py, || self.0.lock().ok().and_then(|mut writer| work(&mut writer)).transpose())?;
+        result.ok_or_else(|| exception(py, "OutputError", ("the sweep is finished or damaged",)))
     }
 }
 
 #[pymethods]
 impl Ongoing {
-    /// Keeps a run that was simulated.
+    /// Records a simulated run.
     fn add(&self, py: Python<'_>, run: &str) -> PyResult<()> {
         self.with(py, |writer| Some(writer.as_mut()?.add(run)))
     }
 }
 
-/// Stored runs that must come out the same again.
+/// A sample of stored runs that must give the same result when simulated again.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 pub struct SpotCheck(dynamo_sim::SpotCheck);
 
@@ -85,7 +87,7 @@ impl Plan {
         })
     }
 
-    /// Setting and seed of each run that is still missing, seed by seed.
+    /// Returns the setting and seed of each pending run, ordered by seed.
     #[pyo3(signature = (ongoing = None))]
     fn jobs(&self, py: Python<'_>, ongoing: Option<&Ongoing>) -> PyResult<Vec<(usize, u64)>> {
         let jobs = match ongoing {
@@ -95,7 +97,7 @@ impl Plan {
         Ok(jobs.into_iter().map(|job| (job.setting, job.seed)).collect())
     }
 
-    /// The first run of each combination of policies, and what to say if two simulations of it differ.
+    /// Returns the first run of each combination of policies, with the error to report if two simulations of it differ.
     fn policy_probes(&self) -> Vec<((usize, u64), String)> {
         self.plan.policy_probes().into_iter().map(|(job, error)| ((job.setting, job.seed), error.reason())).collect()
     }
@@ -121,35 +123,36 @@ impl Plan {
         self.plan.overrides().to_vec()
     }
 
-    /// Name and hash of each data file.
+    /// The name and hash of each data file.
     #[getter]
     fn data(&self) -> Vec<(String, String)> {
         self.plan.data_files().into_iter().collect()
     }
 
-    /// Simulates one run of many, and returns what [`Ongoing::add`] takes.
+    /// Simulates one run of a sweep, and returns the record to pass to [`Ongoing::add`]. `place` is the setting's
+    /// index.
     fn play(&self, py: Python<'_>, place: usize, seed: u64, stop: &Stop) -> PyResult<Option<String>> {
         stop.work(py, 1, |host| self.worker.simulate(Job { setting: place, seed }, &*host))
     }
 
-    /// Picks some of the runs with policies that a sweep into this directory would keep.
+    /// Samples the stored runs that use policies and that a sweep into this directory would keep.
     fn spot_check(&self, py: Python<'_>, directory: &str) -> SpotCheck {
         SpotCheck(py.detach(|| self.plan.spot_check(directory)))
     }
 
-    /// Begins the sweep in a directory, or goes on with it if it was interrupted there.
+    /// Starts the sweep in a directory, or resumes it if it was interrupted there.
     fn begin(&self, py: Python<'_>, directory: &str, force: bool) -> PyResult<Ongoing> {
         let existing = if force { Existing::Overwrite } else { Existing::ResumeIfInterrupted };
         let writer = detached(py, || self.plan.begin_sweep(Destination::new(directory).existing(existing)))?;
         Ok(Ongoing(Mutex::new(Some(writer))))
     }
 
-    /// Judges the sweep, writes its files and returns the status.
+    /// Evaluates the sweep, writes its files and returns the status.
     fn finish(&self, py: Python<'_>, ongoing: &Ongoing) -> PyResult<&'static str> {
         ongoing.with(py, |writer| Some(writer.take()?.finish().map(|sweep| sweep.status().key())))
     }
 
-    /// Simulates the only run. Returns status, digests, and the files with their manifest.
+    /// Simulates the plan's only run. Returns the status, the digests, and the result files including the manifest.
     fn single(
         &self,
         py: Python<'_>,

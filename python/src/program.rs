@@ -1,4 +1,4 @@
-//! The `dynamo-sim` program and its examples, which the wheel brings along.
+//! The `dynamo-sim` command line and its examples, which are bundled in the wheel.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -17,7 +17,7 @@ pub fn main(py: Python<'_>, arguments: Vec<OsString>, launcher: (OsString, Vec<O
     })
 }
 
-/// The text of each example, by name.
+/// Returns the text of each example, by name.
 #[pyfunction]
 pub fn examples() -> BTreeMap<String, String> {
     let example = |name: &str| Some((name.into(), Scenario::example(name).ok()?.source().text().into()));

@@ -1,4 +1,4 @@
-//! `replay`: repeats a stored run.
+//! Binding for `replay`, which repeats a stored run.
 
 use std::path::PathBuf;
 
@@ -9,13 +9,13 @@ use dynamo_sim::{Policies, Results};
 use crate::policy::Code;
 use crate::stop::Stop;
 
-/// The seed, the number of the setting, and its values on axes.
+/// The seed, the setting's index, and its axis values.
 type Choice = (Option<u64>, Option<u32>, Vec<(String, String)>);
 
-/// The digest, the stored one, the caveats, and the screen.
+/// The new digest, the stored digest, the caveats, and the text output.
 type Replayed = (String, Option<String>, Vec<String>, String);
 
-/// Does what `dynamo-sim replay DIR` does. Returns `None` if it was stopped.
+/// Repeats a stored run, like `dynamo-sim replay DIR`. Returns `None` if stopped.
 #[pyfunction(name = "replay")]
 pub fn replayed(
     py: Python<'_>,

@@ -1,4 +1,4 @@
-//! Python as the host of simulations, which another thread can stop.
+//! The `Host` for simulations started from Python, which another thread can cancel.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,7 +9,7 @@ use dynamo_sim::{Error, Host, Threads};
 
 use crate::error::raise;
 
-/// A switch that stops the runs it was given to.
+/// A cancellation flag for the runs that it is passed to.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 #[derive(Default)]
 pub struct Stop(Arc<AtomicBool>);
@@ -43,7 +43,7 @@ impl Host for Interpreter {
 }
 
 impl Stop {
-    /// Does some work without the interpreter's lock, in a host with so many threads. `None` if it was stopped.
+    /// Calls `work` with the GIL released, passing a host with `jobs` threads. Returns `None` if stopped.
     pub fn work<T: Send>(
         &self,
         py: Python<'_>,
@@ -53,7 +53,7 @@ impl Stop {
         let host = Arc::new(Interpreter { stop: Arc::clone(&self.0), threads: Threads(jobs) });
         match py.detach(|| work(host)) {
             Err(Error::Interrupted(_)) => Ok(None),
-            done => done.map(Some).map_err(|error| raise(py, &error)),
+            result => result.map(Some).map_err(|error| raise(py, &error)),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Results in a directory: opening, showing, copying and comparing them.
+//! Bindings that open, render, copy and compare stored results.
 
 #![expect(clippy::disallowed_types, reason = "Python shares its objects between threads")]
 
@@ -12,10 +12,11 @@ use dynamo_sim::{ChooseOptions, CompareOptions, Destination, Error, Existing, Re
 use crate::error::detached;
 use crate::policy::Code;
 
-/// The columns of a screen. A notebook has no terminal to ask.
+/// The width of text output, in columns. A notebook has no terminal to query.
 pub const WIDTH: usize = 100;
 
-/// Opened results. The Python half reads their files through this, so that it refuses what the command line refuses.
+/// Opened results. The Python package reads their files through this class, so it rejects the same files as the command
+/// line.
 #[pyclass(frozen, module = "dynamo_sim._native")]
 pub struct Stored(Mutex<Results>);
 
@@ -40,24 +41,24 @@ impl Stored {
         self.with(py, |results| results.file(name))
     }
 
-    /// Checks a file without holding it in memory.
+    /// Verifies a file without loading it into memory.
     fn verify(&self, py: Python<'_>, name: &str) -> PyResult<()> {
         self.with(py, |results| results.reader(name).map(drop))
     }
 
-    /// Whether the results are those of a sweep, and their summary in the current format.
+    /// Returns whether the results are from a sweep, and their summary in the current format.
     fn summary(&self, py: Python<'_>) -> PyResult<(bool, Vec<u8>)> {
         self.with(py, |results| Ok((results.is_sweep(), results.summary_json()?)))
     }
 }
 
-/// What the command line prints of the results.
+/// Returns the text that the command line prints for the results.
 #[pyfunction]
 pub fn screen(py: Python<'_>, directory: PathBuf) -> PyResult<String> {
     detached(py, || Ok(Results::open_lazily(directory)?.text(WIDTH)))
 }
 
-/// Does what `dynamo-sim choose DIR -o TO` does, and returns the status.
+/// Applies bounds to a stored sweep, like `dynamo-sim choose DIR -o TO`, and returns the status.
 #[pyfunction]
 pub fn choose(
     py: Python<'_>,
@@ -87,11 +88,11 @@ pub fn save(py: Python<'_>, directory: PathBuf, to: PathBuf, force: bool) -> PyR
     detached(py, || Results::open_lazily(directory)?.save(Destination::new(to).existing(existing)))
 }
 
-/// A directory, and whether it is a temporary one, whose name would tell a reader nothing.
+/// A result directory, and whether it is temporary, in which case its name would mean nothing to a reader.
 #[derive(FromPyObject)]
 pub struct Side(String, bool);
 
-/// What `dynamo-sim compare` prints as JSON, text, Markdown and JUnit.
+/// Returns the output of `dynamo-sim compare` as JSON, text, Markdown and JUnit.
 #[pyfunction]
 pub fn compare(py: Python<'_>, old: Side, new: Side, tolerance: Option<&str>) -> PyResult<[String; 4]> {
     let Side(old, is_old_temporary) = old;
@@ -100,26 +101,26 @@ pub fn compare(py: Python<'_>, old: Side, new: Side, tolerance: Option<&str>) ->
         let mut options = CompareOptions::default();
         options.tolerance = tolerance.map_or(Ok(options.tolerance), parse::share)?;
         let changes = Results::open(&old)?.compare_with(&Results::open(&new)?, &options)?;
-        let mut named = changes.clone();
+        let mut relabeled = changes.clone();
         if is_old_temporary {
-            named.old = "old".into();
+            relabeled.old = "old".into();
         }
         if is_new_temporary {
-            named.new = "new".into();
-            for command in named.rows.iter_mut().filter_map(|row| row.replay.as_mut()) {
+            relabeled.new = "new".into();
+            for command in relabeled.rows.iter_mut().filter_map(|row| row.replay.as_mut()) {
                 *command = command.replace(&new, "new");
             }
-            if named.rows.iter().any(|row| row.replay.is_some()) {
-                named.notes.push("to replay a run, first call `save(\"new\")` on the new results".into());
+            if relabeled.rows.iter().any(|row| row.replay.is_some()) {
+                relabeled.notes.push("to replay a run, first call `save(\"new\")` on the new results".into());
             }
         }
-        // The reports on a directory of new results are those of the command line, byte for byte.
-        let reported = if is_new_temporary { &named } else { &changes };
-        Ok([reported.json(), named.details(WIDTH), reported.markdown(), reported.junit()])
+        // If the new results are in a permanent directory, the reports are byte-identical to the command line's.
+        let reported = if is_new_temporary { &relabeled } else { &changes };
+        Ok([reported.json(), relabeled.details(WIDTH), reported.markdown(), reported.junit()])
     })
 }
 
-/// The setting, the seed and the value of a number in each run.
+/// Returns the setting, seed and value of a metric for each run.
 #[pyfunction]
 pub fn values(py: Python<'_>, directory: PathBuf, name: &str) -> PyResult<Vec<(usize, u64, Option<f64>)>> {
     detached(py, || {

@@ -1,4 +1,4 @@
-//! A scenario as the Python half describes it, here or to a worker.
+//! Builds a `Scenario` from the description that the Python package passes to this process or to a worker.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use dynamo_sim::{Error, Scenario, parse};
 
 use crate::policy::Code;
 
-/// Name, text and the directory of the data files; overrides; seeds; how many bytes a run may need; and policies.
+/// The scenario's name, content and data directory; overrides; seeds; the memory limit per run in bytes; and policies.
 #[derive(FromPyObject)]
 pub struct What((String, Content, String), Vec<(String, String)>, Option<String>, u64, Option<Code>);
 
@@ -19,12 +19,12 @@ enum Content {
     Bytes(Vec<u8>),
 }
 
-/// Whether faults and settings are those that `check` draws, and the setting.
+/// Whether to use the random faults and settings that `check` generates, and the setting's index.
 pub type Which = (bool, Option<u32>);
 
 impl What {
     pub fn scenario(&self) -> Result<Scenario, Error> {
-        let What((name, text, directory), set, seeds, max_memory, code) = self;
+        let What((name, text, directory), overrides, seeds, max_memory, code) = self;
         let bytes = match text {
             Content::Text(text) => text.as_bytes(),
             Content::Bytes(bytes) => bytes,
@@ -41,10 +41,10 @@ impl What {
             Some(seeds) => scenario.seeds(seeds),
             None => scenario,
         };
-        Ok(scenario.overrides(set.clone()).max_memory(*max_memory))
+        Ok(scenario.overrides(overrides.clone()).max_memory(*max_memory))
     }
 
-    /// The scenario narrowed to one run: the chosen setting, with or without random faults.
+    /// Returns the scenario restricted to one run: the selected setting, with or without random faults.
     pub fn one(&self, (chaos, setting): Which) -> Result<Scenario, Error> {
         let mut scenario = self.scenario()?.chaos(chaos);
         if let Some(setting) = setting {

@@ -1,11 +1,11 @@
-//! What the methods of a Python policy are given. `_native.pyi` describes the fields.
+//! The argument types passed to the methods of a Python policy. `_native.pyi` documents their fields.
 
 use std::num::NonZeroUsize;
 
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PyTuple};
 
-/// The virtual time, and random draws that follow from the run's seed.
+/// Provides the virtual time, and random numbers derived from the run's seed.
 #[pyclass(module = "dynamo_sim.policy")]
 pub struct PolicyContext(pub(super) dynamo_sim::PolicyContext);
 
@@ -27,11 +27,11 @@ impl PolicyContext {
     fn shuffle(&mut self, items: &Bound<'_, PyList>) -> PyResult<()> {
         let mut shuffled: Vec<_> = items.iter().collect();
         self.0.shuffle(&mut shuffled);
-        shuffled.into_iter().enumerate().try_for_each(|(at, item)| items.set_item(at, item))
+        shuffled.into_iter().enumerate().try_for_each(|(index, item)| items.set_item(index, item))
     }
 }
 
-/// A request that needs a level.
+/// A request for which a policy chooses the consistency level.
 #[pyclass(frozen, get_all, generic, module = "dynamo_sim.policy")]
 pub struct Request {
     pub op: &'static str,
@@ -41,7 +41,7 @@ pub struct Request {
     pub among: Py<PyTuple>,
 }
 
-/// The end of a request, as its client sees it.
+/// The outcome of a request, as seen by its client.
 #[pyclass(frozen, get_all, generic, module = "dynamo_sim.policy")]
 pub struct RequestResult {
     pub request: Py<Request>,
@@ -50,7 +50,7 @@ pub struct RequestResult {
     pub latency: f64,
 }
 
-/// A replica that a read may ask.
+/// A replica that a read may be sent to.
 #[pyclass(frozen, module = "dynamo_sim.policy")]
 pub struct Replica(pub(super) dynamo_sim::Replica);
 
@@ -71,7 +71,7 @@ impl Replica {
     }
 }
 
-/// The end of one read at one replica.
+/// The outcome of one read at one replica.
 #[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
 pub struct Response {
     pub node: usize,
@@ -80,7 +80,7 @@ pub struct Response {
     pub timed_out: bool,
 }
 
-/// What a replica reports of its storage.
+/// The storage load that a replica reports.
 #[pyclass(frozen, get_all, module = "dynamo_sim.policy")]
 pub struct Load {
     pub queue_length: u32,

@@ -1,4 +1,4 @@
-//! Python classes as policies. A run holds the interpreter's lock only during their calls.
+//! Adapts Python classes to the policy traits. A run holds the GIL only while it calls into them.
 
 pub mod arguments;
 
@@ -18,7 +18,7 @@ use dynamo_sim::{
 
 const HELPERS: &str = "dynamo_sim._policies";
 
-/// The source of policies, as `_policies.Code` has it.
+/// The source code of policies. Mirrors `_policies.Code`.
 #[derive(FromPyObject, Clone)]
 pub struct Code {
     directory: OsString,
@@ -29,7 +29,7 @@ pub struct Code {
 }
 
 impl Code {
-    /// Reads a file for the command line.
+    /// Reads the file given to `--policies`.
     pub fn read(path: &std::path::Path) -> Result<Code, String> {
         Python::attach(|py| {
             let code = py.import(HELPERS).and_then(|helpers| helpers.call_method1("read", (path,))?.extract());
@@ -46,25 +46,26 @@ impl Code {
         };
         let texts: Vec<_> = self.sources.iter().map(|(_, text)| text.as_str()).collect();
         let policies = Policies::new(&self.program, &texts.join("\0"));
-        let policies = self.levels.iter().fold(policies, |all, class| all.levels(class, constructor(class)));
-        self.selections.iter().fold(policies, |all, class| all.replica_selection(class, constructor(class)))
+        let policies = self.levels.iter().fold(policies, |registry, class| registry.levels(class, constructor(class)));
+        self.selections.iter().fold(policies, |registry, class| registry.replica_selection(class, constructor(class)))
     }
 
-    /// Works with the interpreter's lock. An exception ends the run.
+    /// Calls `work` with the GIL held. An exception fails the run.
     fn attempt<T>(&self, work: impl FnOnce(Python<'_>) -> PyResult<T>) -> T {
-        let done = Python::attach(|py| {
+        let result = Python::attach(|py| {
             work(py).map_err(|error| {
                 let arguments = (&self.sources, error.value(py), error.traceback(py));
                 let text = py.import(HELPERS).and_then(|helpers| helpers.call_method1("described", arguments));
                 text.map_or_else(|_| error.to_string(), |text| text.to_string())
             })
         });
-        done.unwrap_or_else(|what| fail_policy(&what))
+        result.unwrap_or_else(|message| fail_policy(&message))
     }
 }
 
 thread_local! {
-    /// The executed source of the run on this thread. It ends with the run's last instance, so no global outlives a run.
+    /// The policy module of the run on this thread. It is dropped with the run's last instance, so no Python global
+    /// outlives a run.
     static MODULE: RefCell<Weak<Module>> = const { RefCell::new(Weak::new()) };
 }
 
@@ -73,12 +74,13 @@ struct Module {
     _turn: Turn,
 }
 
-/// Holds `policy_lock`. In Python, the exception that stops a thread could come between two statements and leak it.
+/// Holds `policy_lock` until dropped. In Python code, the asynchronous exception that stops a thread could arrive
+/// between two statements and leak the lock.
 struct Turn(Py<PyAny>);
 
 impl Turn {
     fn wait(helpers: &Bound<'_, PyModule>) -> PyResult<Turn> {
-        // Each round lets that exception in, and notices a lock that was replaced.
+        // Polling lets that exception be delivered, and picks up a lock that has been replaced.
         loop {
             let lock = helpers.call_method0("policy_lock")?;
             if lock.call_method1("acquire", (true, 0.1))?.is_truthy()? {
@@ -94,13 +96,13 @@ impl Drop for Turn {
     }
 }
 
-/// An object of a user's class.
+/// An instance of a user's policy class.
 struct Instance {
     code: Arc<Code>,
     _module: Rc<Module>,
     object: Py<PyAny>,
     context: OnceCell<Py<arguments::PolicyContext>>,
-    /// The levels of reads and of writes.
+    /// The cached candidate levels for reads and for writes.
     among: [OnceCell<Py<PyTuple>>; 2],
     has_on_result: bool,
     has_on_sent: bool,
@@ -114,9 +116,9 @@ impl Instance {
             let module = match MODULE.with_borrow(Weak::upgrade) {
                 Some(module) => module,
                 None => {
-                    let turn = Turn::wait(&helpers)?;
+                    let guard = Turn::wait(&helpers)?;
                     let object = helpers.call_method1("executed", (&code.directory, &code.sources))?.unbind();
-                    Rc::new(Module { object, _turn: turn })
+                    Rc::new(Module { object, _turn: guard })
                 }
             };
             MODULE.set(Rc::downgrade(&module));
@@ -142,18 +144,19 @@ impl Instance {
     ) -> PyResult<Bound<'py, PyAny>> {
         let py = method.py();
         let context = cached(&self.context, || Py::new(py, arguments::PolicyContext(cx.clone())))?;
-        // Python cannot hold a borrow, so its object has the context for the time of the call.
+        // Python cannot hold a borrow, so the context is swapped into its object for the duration of the call.
         std::mem::swap(cx, &mut context.borrow_mut(py).0);
         let returned = self.object.bind(py).call_method1(method, (context, argument));
         std::mem::swap(cx, &mut context.borrow_mut(py).0);
         returned
     }
 
-    /// The error for a method that has returned something else than it must.
-    fn wrong(&self, method: &str, returned: &Bound<'_, PyAny>, wanted: &str) -> PyErr {
-        let arguments = (&self.object, method, returned, wanted);
-        let made = returned.py().import(HELPERS).and_then(|helpers| helpers.call_method1("WrongResult", arguments));
-        made.map_or_else(|error| error, PyErr::from_value)
+    /// Returns the error for a method whose return value is invalid.
+    fn wrong(&self, method: &str, returned: &Bound<'_, PyAny>, expected: &str) -> PyErr {
+        let arguments = (&self.object, method, returned, expected);
+        let exception =
+            returned.py().import(HELPERS).and_then(|helpers| helpers.call_method1("WrongResult", arguments));
+        exception.map_or_else(|error| error, PyErr::from_value)
     }
 
     fn request(&self, py: Python<'_>, request: &Request<'_>) -> PyResult<Py<arguments::Request>> {
@@ -166,8 +169,8 @@ impl Instance {
     }
 }
 
-fn cached<T>(cell: &OnceCell<T>, make: impl FnOnce() -> PyResult<T>) -> PyResult<&T> {
-    cell.get().map_or_else(|| make().map(|made| cell.get_or_init(|| made)), Ok)
+fn cached<T>(cell: &OnceCell<T>, init: impl FnOnce() -> PyResult<T>) -> PyResult<&T> {
+    cell.get().map_or_else(|| init().map(|value| cell.get_or_init(|| value)), Ok)
 }
 
 fn level(py: Python<'_>, level: ConsistencyLevel) -> PyResult<Py<PyAny>> {
@@ -204,16 +207,16 @@ impl Levels for Instance {
 impl ReplicaSelection for Instance {
     fn rank(&mut self, cx: &mut PolicyContext, replicas: &mut [Replica]) {
         self.code.attempt(|py| {
-            let given = PyList::new(py, replicas.iter().copied().map(arguments::Replica))?;
-            let returned = self.call(intern!(py, "rank"), cx, given)?;
-            let wrong = || self.wrong("rank", &returned, "a list with each of its replicas once");
-            let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| wrong())?;
+            let candidates = PyList::new(py, replicas.iter().copied().map(arguments::Replica))?;
+            let returned = self.call(intern!(py, "rank"), cx, candidates)?;
+            let invalid_result = || self.wrong("rank", &returned, "a list with each of its replicas once");
+            let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| invalid_result())?;
             let is_ranked = |replica: &Replica| ranked.iter().any(|other| other.get().0.node == replica.node);
             if ranked.len() != replicas.len() || !replicas.iter().all(is_ranked) {
-                return Err(wrong());
+                return Err(invalid_result());
             }
-            for (place, replica) in replicas.iter_mut().zip(ranked) {
-                *place = replica.get().0;
+            for (slot, replica) in replicas.iter_mut().zip(ranked) {
+                *slot = replica.get().0;
             }
             Ok(())
         });

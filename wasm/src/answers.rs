@@ -1,4 +1,4 @@
-//! Requests and their answers. A page is the only one who asks, so a request that makes no sense is a bug.
+//! Handles the playground's JSON requests. They come only from the page's own scripts, so a malformed request is a bug.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -10,21 +10,21 @@ use dynamo_sim::{Error, FigureChoice, FigureScope, Host, Layout, Plan, Problem, 
 use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Memory that a run may need, in bytes: a module has 4 GiB at most, and a page shares them with others.
+/// The memory limit per run, in bytes. A module can address at most 4 GiB, which the page shares with others.
 const MEMORY: u64 = 1 << 30;
-/// Settings whose runs are played side by side.
+/// The maximum number of settings whose runs are animated side by side.
 const PLAYBACK_SETTINGS: usize = 6;
 
-/// A scenario that was typed into a page.
+/// A scenario that was entered in the page.
 struct TypedScenario {
     name: String,
     text: String,
-    /// The files that were opened with it, by their names. A browser does not tell their folders.
+    /// The files opened with the scenario, by file name. A browser does not reveal their directories.
     files: BTreeMap<String, Vec<u8>>,
-    /// For each of those names, the path that has asked for it.
+    /// The path by which each file name was first requested, to detect two paths with the same file name.
     #[expect(clippy::disallowed_types, reason = "a source must be `Sync`, and no run sees this")]
     paths: std::sync::Mutex<BTreeMap<String, String>>,
-    /// Whether its axes come from a link that a release before 0.14 has made.
+    /// Whether the axes come from a link created by a release before 0.14.
     has_old_axes: bool,
 }
 
@@ -42,19 +42,19 @@ impl Source for TypedScenario {
         self.has_old_axes
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        let last = name.rsplit(['/', '\\']).next().unwrap_or(name);
+        let file_name = name.rsplit(['/', '\\']).next().unwrap_or(name);
         let mut paths = self.paths.lock().expect("a page has one thread");
-        let first = paths.entry(last.into()).or_insert(name.into());
-        if first != name {
+        let first_path = paths.entry(file_name.into()).or_insert(name.into());
+        if first_path != name {
             return Err(format!(
-                "the page knows files by their names alone, and cannot tell this from {first}; rename one"
+                "the page knows files by their names alone, and cannot tell this from {first_path}; rename one"
             ));
         }
-        self.files.get(last).cloned().ok_or("the page does not have this file; choose it with Open".into())
+        self.files.get(file_name).cloned().ok_or("the page does not have this file; choose it with Open".into())
     }
 }
 
-/// A page has one thread, and shows one share of all the work.
+/// A single-threaded `Host` that reports the progress of all runs as one fraction.
 struct Page {
     report: fn(f64),
     done: AtomicUsize,
@@ -72,23 +72,23 @@ impl Host for Page {
                 self.done.store(done, Relaxed);
                 self.total.store(total, Relaxed);
             }
-            Progress::Time(share) => {
-                (self.report)((self.done.load(Relaxed) as f64 + share) / self.total.load(Relaxed) as f64)
+            Progress::Time(fraction) => {
+                (self.report)((self.done.load(Relaxed) as f64 + fraction) / self.total.load(Relaxed) as f64)
             }
             _ => {}
         }
     }
 }
 
-/// The answer to a request, both in JSON. The field `do` says what is wanted; what is wrong with a scenario is in `errors`.
-/// `progress` learns how much of the work is done, from 0 to 1.
+/// Handles a JSON request and returns the JSON response. The request's `do` field selects the operation. Scenario
+/// errors are returned in `errors`. `progress` receives the completed fraction of the work, from 0 to 1.
 ///
 /// # Panics
-/// If the request is none.
+/// Panics if the request is malformed.
 pub fn answer(request: &[u8], progress: fn(f64)) -> String {
     let request: Json = serde_json::from_slice(request).expect("a request is JSON");
     let scenario = || scenario(&request).host(Arc::new(Page { report: progress, done: 0.into(), total: 1.into() }));
-    let answer = match request["do"].as_str() {
+    let response = match request["do"].as_str() {
         Some("begin") => Ok(begin()),
         Some("check") => scenario().validate().map(|plan| {
             json!({ "notices": plan.notices(), "seeds": seeds(&plan), "drawsFaults": scenario().check_draws_faults() })
@@ -98,25 +98,25 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
         Some("save") => with_results(&request, scenario, |_, results| saved(results, &request)),
         Some("properties") => properties(&scenario()),
         Some("play") => {
-            let (first, most) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
-            let played = scenario().playback_from(first, most);
-            played.map(|(page, settings)| json!({ "page": page, "settings": settings }))
+            let (first, max_settings) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
+            let playback = scenario().playback_from(first, max_settings);
+            playback.map(|(page, settings)| json!({ "page": page, "settings": settings }))
         }
         Some("record") => record(&scenario(), Scenario::playback_data),
         Some("record_mechanisms") => record(&scenario(), Scenario::mechanism_data),
         other => panic!("there is no request {other:?}"),
     };
-    answer.unwrap_or_else(|error| json!({ "errors": errors(&error, &request["name"]) })).to_string()
+    response.unwrap_or_else(|error| json!({ "errors": errors(&error, &request["name"]) })).to_string()
 }
 
-/// What a page needs to begin with.
+/// Returns the data that the page needs at startup: the version, the schema and the examples.
 fn begin() -> Json {
     let example = |name| {
         let example = Scenario::example(name).ok()?;
         let source = example.source();
         let text = example.source().text();
-        let named = text.split("\"file\":").skip(1).filter_map(|rest| rest.split('"').nth(1));
-        let files = named
+        let file_names = text.split("\"file\":").skip(1).filter_map(|rest| rest.split('"').nth(1));
+        let files = file_names
             .filter_map(|file| Some((file, String::from_iter(source.file(file).ok()?.into_iter().map(char::from)))));
         Some(json!({ "name": name, "text": text, "files": BTreeMap::from_iter(files) }))
     };
@@ -127,18 +127,21 @@ fn begin() -> Json {
     })
 }
 
-/// One run for the live cluster: what happened, and what the checker says of it. No page is built, as a click waits for this.
+/// Returns the summary and recording of one run, for the live cluster. It builds no HTML report, because a click is
+/// waiting for the response.
 fn record(scenario: &Scenario, recording: fn(&Scenario) -> Result<String, Error>) -> Result<Json, Error> {
     let results = scenario.run()?;
     Ok(json!({ "summary": String::from_utf8_lossy(&results.file("summary.json")?), "recording": recording(scenario)? }))
 }
 
-/// `seeds` is first and last seed, each as a text since JavaScript's numbers do not hold them all; without it the scenario
-/// keeps its own. Each of `files` is a text with a character for each byte.
+/// Builds the scenario of a request.
+///
+/// `seeds` holds the first and last seed as strings, since JavaScript numbers cannot represent every seed. Without it,
+/// the scenario keeps its own seeds. Each of `files` is a string with one character per byte.
 fn scenario(request: &Json) -> Scenario {
     let [name, text] = ["name", "text"].map(|field| request[field].as_str().expect("a request has a scenario").into());
     let seed =
-        |which: usize| request["seeds"][which].as_str().map(|text| text.parse::<u64>().expect("a seed is a number"));
+        |index: usize| request["seeds"][index].as_str().map(|text| text.parse::<u64>().expect("a seed is a number"));
     let bytes = |content: &Json| content.as_str().unwrap_or_default().chars().map(|byte| byte as u8).collect();
     let files =
         request["files"].as_object().into_iter().flatten().map(|(name, content)| (name.clone(), bytes(content)));
@@ -157,58 +160,60 @@ fn scenario(request: &Json) -> Scenario {
     }
 }
 
-/// Each problem with its place, and with the first all of them as the command line prints them.
+/// Converts an error to a list of problems with their positions. The first also carries the text of all of them, as the
+/// command line prints it.
 fn errors(error: &Error, name: &Json) -> Json {
-    let mut all = Vec::new();
+    let mut entries = Vec::new();
     for Problem { file, position, path, message, .. } in error.problems() {
-        let place = if *name == file { position } else { None };
-        all.push(json!({ "place": place, "path": path, "message": message }));
+        let location = if *name == file { position } else { None };
+        entries.push(json!({ "place": location, "path": path, "message": message }));
     }
-    match (all.first_mut(), error) {
+    match (entries.first_mut(), error) {
         (Some(first), _) => first["text"] = json!(error.reason()),
         (None, Error::Memory { bytes, .. }) => {
             let gib = *bytes as f64 / f64::from(1 << 30);
             let message = format!("the run needs about {gib:.1} GiB of memory; a page has one, the program more");
-            all.push(json!({ "message": message }));
+            entries.push(json!({ "message": message }));
         }
-        (None, _) => all.push(json!({ "message": error.reason() })),
+        (None, _) => entries.push(json!({ "message": error.reason() })),
     }
-    json!(all)
+    json!(entries)
 }
 
 fn seeds(plan: &Plan) -> [String; 2] {
     [plan.seeds().start(), plan.seeds().end()].map(u64::to_string)
 }
 
-/// The fields of a request that say what runs, with its plan and its results.
+/// The request fields that identify a simulation, with its plan and results.
 type Kept = ([Json; 5], Plan, Box<dyn Deref<Target = Results>>);
 
-/// Answers from the results of a scenario. The last ones are kept, so that saving a figure need not run it again.
+/// Calls `respond` with the results of a scenario. The latest results are cached, so that saving a figure does not
+/// simulate them again.
 fn with_results(
     request: &Json,
     scenario: impl Fn() -> Scenario,
-    answer: impl Fn(&Plan, &Results) -> Result<Json, Error>,
+    respond: impl Fn(&Plan, &Results) -> Result<Json, Error>,
 ) -> Result<Json, Error> {
     thread_local! {
         static LAST: Cell<Option<Kept>> = const { Cell::new(None) };
     }
-    let asked = ["name", "text", "files", "seeds", "hasOldAxes"].map(|field| request[field].clone());
-    let last = LAST.take().filter(|(known, ..)| *known == asked && request["do"] != "run");
-    let (asked, plan, results) = last.map_or_else(
+    let key = ["name", "text", "files", "seeds", "hasOldAxes"].map(|field| request[field].clone());
+    let cached = LAST.take().filter(|(cached_key, ..)| *cached_key == key && request["do"] != "run");
+    let (key, plan, results) = cached.map_or_else(
         || {
             let plan = scenario().validate()?;
             let results: Box<dyn Deref<Target = Results>> =
                 if plan.run_count() == 1 { Box::new(plan.run()?) } else { Box::new(plan.sweep()?) };
-            Ok::<_, Error>((asked, plan, results))
+            Ok::<_, Error>((key, plan, results))
         },
         Ok,
     )?;
-    let answer = answer(&plan, &results);
-    LAST.set(Some((asked, plan, results)));
-    answer
+    let response = respond(&plan, &results);
+    LAST.set(Some((key, plan, results)));
+    response
 }
 
-/// A figure, or without its name the table, in the format of a file's ending.
+/// Exports the named figure, or the table if none is named, in the format of the requested file extension.
 fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
     let mut scope = FigureScope::default();
     let layout = Layout::default();
@@ -227,7 +232,7 @@ fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
     Ok(json!({ "text": text }))
 }
 
-/// What `check` finds with random faults.
+/// Checks the properties under random faults, like `check`.
 fn properties(scenario: &Scenario) -> Result<Json, Error> {
     let check = scenario.check()?;
     let failing: Vec<_> = check.failing().iter().map(|run| run.seed.to_string()).collect();
@@ -239,7 +244,7 @@ fn properties(scenario: &Scenario) -> Result<Json, Error> {
     }))
 }
 
-/// A text for a terminal without its colours.
+/// Removes the ANSI color codes from terminal output.
 fn without_styles(text: &str) -> String {
     let mut parts = text.split('\u{1b}');
     parts.next().into_iter().chain(parts.filter_map(|part| Some(part.split_once('m')?.1))).collect()

@@ -1,4 +1,4 @@
-//! What the module shares with JavaScript: memory, one function, and what it says while it works.
+//! The interface to JavaScript: buffer management, the entry point for requests, and progress and panic callbacks.
 
 use std::panic;
 
@@ -6,32 +6,33 @@ use crate::answers;
 
 #[link(wasm_import_module = "page")]
 unsafe extern "C" {
-    /// How much of the work is done, from 0 to 1.
+    /// Reports the completed fraction of the work, from 0 to 1.
     safe fn progress(share: f64);
-    /// The program has a bug and ends with this text.
+    /// Reports the message of a panic, after which the module aborts.
     fn panicked(text: *const u8, length: usize);
 }
 
-/// Room for a request.
+/// Allocates a buffer of `length` bytes for a request.
 #[unsafe(no_mangle)]
 pub extern "C" fn room(length: usize) -> *mut u8 {
     Box::into_raw(vec![0_u8; length].into_boxed_slice()).cast()
 }
 
-/// Takes back the room of an answer that was read.
+/// Frees the buffer of a response that has been read.
 ///
 /// # Safety
-/// Place and length are those that [`answer`] has returned, once.
+/// `place` and `length` must have been returned by [`answer`], and may be released only once.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn release(place: *mut u8, length: usize) {
-    // SAFETY: it is the box that `answer` gave away.
+    // SAFETY: this is the box that `answer` leaked.
     drop(unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(place, length)) });
 }
 
-/// Answers a request, whose room it takes back. Returns the place of the answer in the upper half, its length in the lower.
+/// Handles a request and frees its buffer. Returns the response's address in the upper 32 bits and its length in the
+/// lower 32.
 ///
 /// # Safety
-/// The request fills room that [`room`] has made with this length.
+/// `place` must be a buffer that [`room`] allocated with this `length`, filled with the request.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn answer(place: *mut u8, length: usize) -> u64 {
     panic::set_hook(Box::new(|info| {
@@ -39,9 +40,9 @@ pub unsafe extern "C" fn answer(place: *mut u8, length: usize) -> u64 {
         // SAFETY: the text outlives the call.
         unsafe { panicked(text.as_ptr(), text.len()) };
     }));
-    // SAFETY: it is the box that `room` gave away.
+    // SAFETY: this is the box that `room` leaked.
     let request = unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(place, length)) };
-    let answer = answers::answer(&request, |share| progress(share)).into_bytes().into_boxed_slice();
-    let length = answer.len() as u64;
-    (Box::into_raw(answer).cast::<u8>() as u64) << 32 | length
+    let response = answers::answer(&request, |fraction| progress(fraction)).into_bytes().into_boxed_slice();
+    let length = response.len() as u64;
+    (Box::into_raw(response).cast::<u8>() as u64) << 32 | length
 }

@@ -1,9 +1,9 @@
-//! The simulator as a WebAssembly module: a scenario in, files of results and pages out.
+//! The simulator as a WebAssembly module, which turns scenarios into result files and HTML pages.
 //!
-//! The module has one way in, [`exports::answer`]: a request in JSON gets an answer in JSON. What files hold is what the
-//! command line writes, byte for byte.
+//! The entry point is [`exports::answer`], which takes a JSON request and returns a JSON response. Result files are
+//! byte-identical to those that the command line writes.
 
-// Clippy takes this for `thread_local!` only at the root of a crate.
+// Clippy honors this attribute for `thread_local!` only at the crate root.
 #![expect(clippy::disallowed_macros, reason = "the last results outlive their request, and no run sees them")]
 
 #[cfg_attr(not(target_family = "wasm"), expect(dead_code, reason = "only the module's exports call it"))]

@@ -1,4 +1,4 @@
-//! Reads the reference data that a figure is compared with: a table of points, or the table that `predict` prints.
+//! Parses the reference data that a figure is compared with: a table of points, or the output of `predict`.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::scenario::scalars::parse_duration;
 use crate::scenario::text::{escape_control_chars, excerpt, normalize_text};
 
 const OF_PREDICTIONS: [&str; 3] = ["source", "metric", "value"];
-/// What the column with the names of curves may be called.
+/// The accepted headings for the column of curve names.
 const CURVE_NAME_HEADINGS: [&str; 6] = ["series", "label", "name", "curve", "dataset", "legend"];
 const UNNAMED: &str = "reference";
 
@@ -25,7 +25,7 @@ pub(crate) enum Reference {
 }
 
 pub(crate) struct Curves {
-    /// The headings of the columns besides x, y and `series`. They may name axes of a sweep.
+    /// The headings of the columns other than x, y and `series`. They may name axes of a sweep.
     pub others: Vec<String>,
     pub points: Vec<ReferencePoint>,
 }
@@ -35,7 +35,7 @@ pub(crate) struct ReferencePoint {
     pub series: String,
     pub x: Amount,
     pub y: Amount,
-    /// The point's cells in the columns [`Curves::others`]; `None` for an empty cell.
+    /// The point's cells in the columns [`Curves::extra_headings`]; `None` for an empty cell.
     pub others: Vec<Option<String>>,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Amount {
     pub unit: Option<AxisUnit>,
 }
 
-/// The predicted share of stale reads at one time after a write.
+/// The predicted fraction of stale reads at one time after a write.
 pub(crate) struct Prediction {
     /// The cells of the prediction's row, by column. They identify the setting.
     pub cells: Vec<(String, String)>,
@@ -54,9 +54,9 @@ pub(crate) struct Prediction {
     pub stale: f64,
 }
 
-/// Where a table has its points.
+/// The layout of a table of points.
 struct Columns {
-    /// The columns of x and y. Digitisers write a pair for each curve, side by side.
+    /// The x and y columns of each curve. Plot digitisers write one pair per curve, side by side.
     pairs: Vec<[usize; 2]>,
     /// The name of each pair.
     titles: Vec<String>,
@@ -65,14 +65,14 @@ struct Columns {
     width: usize,
 }
 
-/// Reads a table of points or of predictions, with notices of what was guessed or skipped.
+/// Parses a table of points or of predictions. Also returns notices about anything that was guessed or skipped.
 pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
     let text = normalize_text(text);
     let is_known = |heading: &&Heading| {
         is_called(heading, "x") || is_called(heading, "y") || OF_PREDICTIONS.contains(&&*heading.name)
     };
     let sheet = Sheet::parse_with_header(&text, |headings| headings.iter().filter(is_known).count());
-    let mut sheet = sheet.map_err(|wrong: FileErrors| wrong.errors[0].clone().in_file(file))?;
+    let mut sheet = sheet.map_err(|errors: FileErrors| errors.errors[0].clone().in_file(file))?;
     let column = |name: &str| sheet.headings.iter().rposition(|heading| heading.name == name);
     let reference = if let [Some(source), Some(metric), Some(value)] = OF_PREDICTIONS.map(column) {
         predictions(&mut sheet, [source, metric, value]).map(Reference::Predictions)
@@ -86,32 +86,32 @@ pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), I
     Ok((reference.map_err(|error| error.in_file(file))?, sheet.notices))
 }
 
-/// Whether a heading is this letter, perhaps numbered: `x`, `x2`, or `X.1` as pandas writes a repeated one.
+/// Returns whether a heading is `letter`, optionally numbered: `x`, `x2`, or `X.1` as pandas renames duplicates.
 fn is_called(heading: &Heading, letter: &str) -> bool {
     heading.name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_') == letter
 }
 
 fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
     let width = sheet.headings.len();
-    let [xs, ys] =
-        ["x", "y"].map(|letter| (0..width).filter(|at| is_called(&sheet.headings[*at], letter)).collect::<Vec<_>>());
-    // Several columns of y may share the x before them.
-    let x_of = |number: usize, y: usize| {
-        if xs.len() == ys.len() { xs.get(number) } else { xs.iter().rfind(|x| **x < y).or(xs.first()) }
+    let [xs, ys] = ["x", "y"]
+        .map(|letter| (0..width).filter(|column| is_called(&sheet.headings[*column], letter)).collect::<Vec<_>>());
+    // Several y columns may share the preceding x column.
+    let x_column_for = |index: usize, y: usize| {
+        if xs.len() == ys.len() { xs.get(index) } else { xs.iter().rfind(|x| **x < y).or(xs.first()) }
     };
     let pairs: Vec<[usize; 2]> =
-        ys.iter().enumerate().filter_map(|(number, &y)| Some([*x_of(number, y)?, y])).collect();
+        ys.iter().enumerate().filter_map(|(index, &y)| Some([*x_column_for(index, y)?, y])).collect();
     pairs.first()?;
     let titles = titles(sheet, text, &pairs).unwrap_or_else(|| match pairs.len() {
         1 => vec![UNNAMED.into()],
-        count => (1..=count).map(|number| format!("{UNNAMED} {number}")).collect(),
+        count => (1..=count).map(|index| format!("{UNNAMED} {index}")).collect(),
     });
     let names =
         CURVE_NAME_HEADINGS.iter().find_map(|name| sheet.headings.iter().position(|heading| heading.name == *name));
     Some(Columns { pairs, titles, names: names.or_else(|| guess_names(sheet)), width })
 }
 
-/// The names of curves that stand side by side, from the row above the header.
+/// Reads the names of side-by-side curves from the row above the header.
 fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec<String>> {
     if pairs.len() < 2 {
         return None;
@@ -129,33 +129,34 @@ fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec
     Some(titles.into_iter().map(String::from).collect())
 }
 
-/// The first column of words that divides the rows into several curves.
+/// Finds the first non-numeric column that splits the rows into several curves.
 fn guess_names(sheet: &mut Sheet<'_>) -> Option<usize> {
     let rows: Vec<TableLine<'_>> = sheet.rows().filter(|row| !is_summary(row.cell(0))).collect();
-    let divides = |column: &usize| {
-        let words: BTreeSet<&str> = rows.iter().map(|row| row.cell(*column)).collect();
-        (2..=rows.len() / 2).contains(&words.len()) && words.iter().all(|word| !word.is_empty() && !is_numeric(word))
+    let splits_rows = |column: &usize| {
+        let labels: BTreeSet<&str> = rows.iter().map(|row| row.cell(*column)).collect();
+        (2..=rows.len() / 2).contains(&labels.len())
+            && labels.iter().all(|label| !label.is_empty() && !is_numeric(label))
     };
-    let column = (0..sheet.headings.len()).find(divides)?;
+    let column = (0..sheet.headings.len()).find(splits_rows)?;
     sheet.notices.push(format!("the column {} is read as the names of curves", excerpt(&sheet.headings[column].text)));
     Some(column)
 }
 
-/// Replaces the sheet by one without a header, if the text has the columns `x,y` or `series,x,y` and no others.
+/// Replaces `sheet` by a headerless one, if the text has exactly the columns `x,y` or `series,x,y`.
 fn by_position<'a>(sheet: &mut Sheet<'a>, text: &'a str) -> Option<Columns> {
-    let bare = Sheet::parse_numeric(text, 2).ok().filter(|bare| bare.headings.is_empty())?;
-    let first = bare.rows().next()?;
+    let headerless = Sheet::parse_numeric(text, 2).ok().filter(|headerless| headerless.headings.is_empty())?;
+    let first = headerless.rows().next()?;
     let (width, names, order) = match first.width() {
         2 => (2, None, "x,y"),
         3 if !is_numeric(first.cell(0)) => (3, Some(0), "series,x,y"),
         _ => return None,
     };
-    *sheet = bare;
+    *sheet = headerless;
     sheet.notices.push(format!("there is no header, so the columns are read as {order}"));
     Some(Columns { pairs: vec![[width - 2, width - 1]], titles: vec![UNNAMED.into()], names, width })
 }
 
-/// The rows without the totals at their end. A curve may be called `mean`, but then it has several rows.
+/// Returns the rows without trailing summary rows. A curve may be called `mean`, but then it has several rows.
 fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<TableLine<'a>> {
     let mut rows: Vec<TableLine<'a>> = sheet.rows().collect();
     let is_total = |row: &TableLine<'_>, column: usize| {
@@ -172,11 +173,15 @@ fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Tab
 
 fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Columns) -> Result<Curves, InputError> {
     let rows = without_summaries(sheet, *names);
-    let numbers = pairs.concat();
-    let context =
-        ParseContext { decimal_mark: sheet.detect_decimal_mark(&numbers), default_unit: None, is_measured: true };
-    let is_other = |at: &usize| !numbers.contains(at) && sheet.headings[*at].name != CURVE_NAME_HEADINGS[0];
-    let others: Vec<usize> = (0..sheet.headings.len()).filter(is_other).collect();
+    let numeric_columns = pairs.concat();
+    let context = ParseContext {
+        decimal_mark: sheet.detect_decimal_mark(&numeric_columns),
+        default_unit: None,
+        is_measured: true,
+    };
+    let is_extra =
+        |index: &usize| !numeric_columns.contains(index) && sheet.headings[*index].name != CURVE_NAME_HEADINGS[0];
+    let extras: Vec<usize> = (0..sheet.headings.len()).filter(is_extra).collect();
     let mut points = Vec::new();
     let mut incomplete = 0_usize;
     for (pair, title) in pairs.iter().zip(titles) {
@@ -195,32 +200,44 @@ fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Colum
                 Some(name) if pairs.len() > 1 => format!("{name}, {title}"),
                 name => name.unwrap_or(title).into(),
             };
-            let other = |at: &usize| Some(unescape_formula(row.cell(*at)).to_string()).filter(|cell| !cell.is_empty());
+            let extra_cell =
+                |index: &usize| Some(unescape_formula(row.cell(*index)).to_string()).filter(|cell| !cell.is_empty());
             let series = escape_control_chars(&series).into();
-            let others = others.iter().map(other).collect();
-            points.push(ReferencePoint { line: row.line, series, x: x.amount(row)?, y: y.amount(row)?, others });
+            let extras = extras.iter().map(extra_cell).collect();
+            points.push(ReferencePoint {
+                line: row.line,
+                series,
+                x: x.amount(row)?,
+                y: y.amount(row)?,
+                others: extras,
+            });
         }
     }
     points.first().ok_or_else(|| InputError::new("has no rows with x and y below its header"))?;
     if incomplete > 0 {
         sheet.notices.push(format!("skipped {} without x or y", pluralize(incomplete, "point")));
     }
-    Ok(Curves { others: others.iter().map(|at| sheet.headings[*at].text.clone()).collect(), points })
+    Ok(Curves { others: extras.iter().map(|index| sheet.headings[*index].text.clone()).collect(), points })
 }
 
-/// A column of x or y.
+/// An x or y column.
 struct NumberColumn {
     number: usize,
     name: String,
-    /// The amount that a bare 1 stands for, if the heading has a unit.
+    /// The amount that a bare 1 represents, if the heading has a unit.
     unit_amount: Option<Amount>,
     context: ParseContext,
 }
 
 impl NumberColumn {
-    fn from_sheet(sheet: &mut Sheet<'_>, number: usize, context: ParseContext) -> Result<NumberColumn, InputError> {
-        let Some(heading) = sheet.headings.get(number) else {
-            return Ok(NumberColumn { number, name: format!("column {}", number + 1), unit_amount: None, context });
+    fn from_sheet(sheet: &mut Sheet<'_>, index: usize, context: ParseContext) -> Result<NumberColumn, InputError> {
+        let Some(heading) = sheet.headings.get(index) else {
+            return Ok(NumberColumn {
+                number: index,
+                name: format!("column {}", index + 1),
+                unit_amount: None,
+                context,
+            });
         };
         let mut factor =
             |dimension| heading.unit_factor(dimension, &mut sheet.notices).map_err(|error| error.on_line(sheet.line));
@@ -232,13 +249,13 @@ impl NumberColumn {
         if let (None, Some(unit)) = (unit_amount, &heading.unit) {
             sheet.notices.push(format!("{} is no known unit, so the unit of the axis is assumed", excerpt(unit)));
         }
-        Ok(NumberColumn { number, name: heading.text.clone(), unit_amount, context })
+        Ok(NumberColumn { number: index, name: heading.text.clone(), unit_amount, context })
     }
 
     fn amount(&self, row: &TableLine<'_>) -> Result<Amount, InputError> {
         let cell = row.cell(self.number);
-        let amount = Amount::read(cell, self.context).map_err(|refusal| {
-            let error = refusal.to_input_error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
+        let amount = Amount::read(cell, self.context).map_err(|error| {
+            let error = error.to_input_error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
             error.on_line(row.line).field(&self.name)
         })?;
         match self.unit_amount {
@@ -258,18 +275,18 @@ impl Amount {
     }
 
     fn read(text: &str, context: ParseContext) -> Result<Amount, QuantityError> {
-        let of_share = quantity::normalize_ascii(text).ends_with('%').then_some(AxisUnit::None);
-        let readings = [
-            quantity::parse_number(text, context).map(|number| Amount { value: number.to_f64(), unit: of_share }),
+        let percent_unit = quantity::normalize_ascii(text).ends_with('%').then_some(AxisUnit::None);
+        let attempts = [
+            quantity::parse_number(text, context).map(|number| Amount { value: number.to_f64(), unit: percent_unit }),
             Dimension::Time.parse(text, context).map(Amount::time),
             Dimension::Size.parse(text, context).map(Amount::size),
             quantity::parse_rate(text).map(|rate| Amount::per_second(rate, AxisUnit::PerSecond)),
             quantity::parse_throughput(text).map(|rate| Amount::per_second(rate, AxisUnit::BytesPerSecond)),
         ];
-        let is_decisive = |reading: &Result<_, _>| {
-            matches!(reading, Ok(_) | Err(QuantityError::Ambiguous(_) | QuantityError::Negative))
+        let is_decisive = |attempt: &Result<_, _>| {
+            matches!(attempt, Ok(_) | Err(QuantityError::Ambiguous(_) | QuantityError::Negative))
         };
-        readings.into_iter().find(is_decisive).unwrap_or(Err(QuantityError::NotANumber))
+        attempts.into_iter().find(is_decisive).unwrap_or(Err(QuantityError::NotANumber))
     }
 
     fn per_second((count, ns): (Decimal, u128), unit: AxisUnit) -> Amount {
@@ -281,7 +298,7 @@ fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Re
     let context =
         ParseContext { decimal_mark: sheet.detect_decimal_mark(&[value]), default_unit: None, is_measured: true };
     let fresh = NumberColumn::from_sheet(sheet, value, context)?;
-    let mut all = Vec::new();
+    let mut result = Vec::new();
     for row in sheet.rows().filter(|row| row.cell(source) == "predicted") {
         let Some(after) = row.cell(metric).strip_prefix("fresh_at(").and_then(|rest| rest.strip_suffix(')')) else {
             continue;
@@ -294,7 +311,7 @@ fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Re
             .map(|(heading, cell)| (heading.text.clone(), unescape_formula(cell).into()));
         sheet.check_width(&row, value + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
         let stale = 1.0 - fresh.amount(&row)?.value;
-        all.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });
+        result.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });
     }
-    Ok(all)
+    Ok(result)
 }

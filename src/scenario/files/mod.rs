@@ -1,6 +1,6 @@
-//! Files that a scenario names: quantiles, samples, traces and round trips.
+//! Loads the data files that a scenario refers to: quantiles, samples, traces and round trips.
 //!
-//! The crate `dynamo-sim-data` reads their rows. Every file's hash goes into the manifest.
+//! Row parsing is in the `dynamo-sim-data` crate. The hash of every file is recorded in the manifest.
 
 pub(crate) mod curves;
 pub(crate) mod latencies;
@@ -34,7 +34,7 @@ use super::{identity, paths, text};
 use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 
-/// The size of the largest data file that results keep a copy of, as it is saved.
+/// The maximum size on disk, in bytes, of a data file that is copied into the results.
 pub(crate) const COPY_MAX: usize = 8 << 20;
 
 /// The parsed data files of a scenario, by name.
@@ -42,26 +42,28 @@ pub(crate) const COPY_MAX: usize = 8 << 20;
 pub struct Files {
     pub(super) durations: Tables<Span>,
     pub(super) sizes: Tables<Size>,
-    /// Traces of operations.
+    /// The operation traces.
     pub traces: BTreeMap<String, Trace>,
     contents: BTreeMap<String, Arc<TraceContents>>,
     pub(super) round_trips: BTreeMap<String, RoundTripTable>,
-    /// The policies of the program: code that a scenario names as it names a file.
+    /// The policies registered by the program. A scenario refers to them by name, as it does to files.
     pub(super) policies: Policies,
-    /// xxh3 of each file's text, with LF line ends, and of the code of each policy in use, for the manifest.
+    /// For the manifest: the xxh3 hash of each file's text, with LF line endings, and of the code of each policy in
+    /// use.
     pub hashes: BTreeMap<String, u128>,
-    /// The files as they were read, for results. On disk they may change before a sweep ends.
+    /// The raw bytes of each file as loaded. They are kept for the results, since a file may change during a sweep.
     pub(crate) copies: BTreeMap<String, Arc<[u8]>>,
 }
 
 impl Files {
-    /// The samples that the distributions of runs refer to.
+    /// Returns the shared sample sets that the distributions of runs refer to.
     pub(super) fn shared_samples(&self) -> Vec<Arc<SharedSamples>> {
         let files = self.durations.samples.values().chain(self.sizes.samples.values());
         files.flat_map(|file| file.sets.values()).filter_map(|values| values.shared().cloned()).collect()
     }
 
-    /// Reads the files that `spec` names and that are not read yet. A group has as many sessions as its trace has clients.
+    /// Loads the files that `spec` refers to, unless they are already loaded. A group that replays a trace gets one
+    /// session per client in the trace.
     pub fn read(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         self.policies = source.policies();
         self.policies.check(spec, tree, &mut self.hashes, cx);
@@ -71,7 +73,7 @@ impl Files {
     }
 
     pub(super) fn read_distributions(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
-        let steps: Vec<String> = (0..spec.script.len()).map(|number| format!("script.{number}")).collect();
+        let steps: Vec<String> = (0..spec.script.len()).map(|index| format!("script.{index}")).collect();
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         for (path, dist) in distributions(spec, &steps) {
             match dist {
@@ -87,14 +89,14 @@ impl Files {
             const PATH: &str = "network.round_trips";
             reader.once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTripTable::read);
             match self.round_trips.get(file).map(|trips| trips.one_way_delays(&NameTable::of(spec).regions)) {
-                Some(Ok(ways)) => reader.notice(PATH, file, ways.notices),
-                Some(Err(wrong)) => reader.complain(PATH, file, wrong),
+                Some(Ok(one_way)) => reader.notice(PATH, file, one_way.notices),
+                Some(Err(errors)) => reader.complain(PATH, file, errors),
                 None => {}
             }
         }
     }
 
-    /// Reads only the traces, and stores a summary of each in the groups that replay it.
+    /// Loads only the traces, and stores a summary of each in the groups that replay it.
     pub(super) fn read_traces(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         for group in &mut spec.clients {
@@ -110,12 +112,12 @@ impl Files {
             }
             let contents = self.contents.entry(file.clone()).or_insert_with(|| Arc::new(replay::contents(trace)));
             group.trace_contents = Some(Arc::clone(contents));
-            let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let findings = TimedTrace::prepare(trace, group).fit(group, says_count, spec.duration);
-            for notice in findings.notices {
+            let has_explicit_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
+            let diagnostics = TimedTrace::prepare(trace, group).fit(group, has_explicit_count, spec.duration);
+            for notice in diagnostics.notices {
                 reader.cx.notice(notice);
             }
-            for (path, reason) in findings.wrong {
+            for (path, reason) in diagnostics.wrong {
                 reader.cx.error_in(tree, &path, reason);
             }
         }
@@ -165,15 +167,15 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads a file unless it has been read already.
+    /// Loads and parses `file` into `cache`, unless it is already there.
     fn once<T: Clone + Send + 'static>(
         &mut self,
         path: &str,
         (file, dimension): (&str, Dimension),
-        known: &mut BTreeMap<String, T>,
+        cache: &mut BTreeMap<String, T>,
         parse: impl Fn(&str) -> Result<Parsed<T>, FileErrors>,
     ) {
-        if known.contains_key(file) {
+        if cache.contains_key(file) {
             return;
         }
         let read = |bytes| {
@@ -184,11 +186,11 @@ impl Reader<'_> {
             if bytes.len() <= COPY_MAX {
                 self.copies.insert(file.to_string(), bytes[..].into());
             }
-            let found: Result<_, InputError> = match self.source.parsed_files() {
+            let result: Result<_, InputError> = match self.source.parsed_files() {
                 Some(files) => files.get_or_parse(format!("{dimension:?} {file}"), bytes, read),
                 None => read(bytes),
             };
-            let (hash, notice, parsed) = found?;
+            let (hash, notice, parsed) = result?;
             self.hashes.insert(file.to_string(), hash);
             self.notice(path, file, notice);
             parsed
@@ -196,9 +198,9 @@ impl Reader<'_> {
         match parsed {
             Ok(Parsed { value, notices }) => {
                 self.notice(path, file, notices);
-                known.insert(file.to_string(), value);
+                cache.insert(file.to_string(), value);
             }
-            Err(wrong) => self.complain(path, file, wrong),
+            Err(errors) => self.complain(path, file, errors),
         }
     }
 
@@ -208,11 +210,11 @@ impl Reader<'_> {
         }
     }
 
-    fn complain(&mut self, path: &str, file: &str, wrong: FileErrors) {
+    fn complain(&mut self, path: &str, file: &str, errors: FileErrors) {
         let path = format!("{path}.file");
-        for error in wrong.errors {
+        for error in errors.errors {
             self.cx.error_in(self.tree, &path, error.in_file(file));
         }
-        self.cx.count_more(wrong.omitted);
+        self.cx.count_more(errors.omitted);
     }
 }

@@ -1,6 +1,6 @@
-//! The percentiles of `nodetool tablehistograms` and `nodetool proxyhistograms`.
+//! Parses the percentiles printed by `nodetool tablehistograms` and `nodetool proxyhistograms`.
 //!
-//! Columns are found by their headers, since releases order them differently.
+//! Columns are identified by their headers, since their order differs between releases.
 
 use super::paste::{Paste, Role, SourceLine};
 use crate::kernel::sort;
@@ -21,18 +21,18 @@ pub enum Subject {
 pub struct Percentiles {
     /// Fractions strictly between 0 and 1 with their values, both ascending.
     pub points: Vec<(f64, Span)>,
-    /// The row `Min`.
+    /// The value in the `Min` row.
     pub min: Option<Span>,
-    /// The row `Max`.
+    /// The value in the `Max` row.
     pub max: Option<Span>,
 }
 
-/// One printed table.
+/// One table of `nodetool` output.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Histograms {
     /// The location of the header line.
     pub place: SourceLine,
-    /// Which command printed it.
+    /// What the table measures, which depends on the command that printed it.
     pub subject: Subject,
     /// `None` if there were no reads.
     pub read: Option<Percentiles>,
@@ -40,11 +40,11 @@ pub struct Histograms {
     pub write: Option<Percentiles>,
     /// The median size of a partition.
     pub partition_bytes: Option<u64>,
-    /// The other columns that have latencies, such as those of range reads.
+    /// The names of any other columns that have latencies, such as those of range reads.
     pub others: Vec<String>,
 }
 
-/// A fraction, which is 0 for `Min` and 1 for `Max`, with the line and the cells of its row.
+/// A table row: its fraction (0 for `Min`, 1 for `Max`), its line index and its cells.
 struct PercentileRow {
     fraction: f64,
     index: usize,
@@ -52,29 +52,29 @@ struct PercentileRow {
 }
 
 pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
-    let mut found = Vec::new();
+    let mut tables = Vec::new();
     for index in 0..paste.lines.len() {
         let Some(columns) = columns(&paste.lines[index].text) else { continue };
-        let place = paste.place(index);
+        let location = paste.place(index);
         let subject = subject(paste, index, &columns).ok_or_else(|| {
-            place.error("is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
+            location.error("is this proxyhistograms or tablehistograms? Paste all columns, or the title above them")
         })?;
         let rows = rows(paste, index, columns.len())?;
-        let of = |name: &str| match columns.iter().position(|column| column == name) {
+        let latency_column = |name: &str| match columns.iter().position(|column| column == name) {
             Some(column) => percentiles(paste, &rows, column, name),
             None => Ok(None),
         };
         let size = columns.iter().position(|column| column.ends_with("Size"));
         let median = rows.iter().find(|row| row.fraction == 0.5).zip(size).map(|(row, size)| row.cells[size] as u64);
-        let read = of("Read Latency")?;
-        let write = of("Write Latency")?;
-        let is_other = |(at, name): &(usize, String)| {
+        let read = latency_column("Read Latency")?;
+        let write = latency_column("Write Latency")?;
+        let is_other = |(column_index, name): &(usize, String)| {
             !["Read Latency", "Write Latency", "Partition Size", "Cell Count", "SSTables"].contains(&name.as_str())
-                && rows.iter().any(|row| row.cells[*at] > 0.0)
+                && rows.iter().any(|row| row.cells[*column_index] > 0.0)
         };
         let others = columns.into_iter().enumerate().filter(is_other).map(|(_, name)| name).collect();
-        found.push(Histograms {
-            place,
+        tables.push(Histograms {
+            place: location,
             subject,
             read,
             write,
@@ -82,14 +82,14 @@ pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
             others,
         });
     }
-    Ok(found)
+    Ok(tables)
 }
 
-/// The names of the columns after `Percentile`, if this line is a header.
+/// Returns the column names after `Percentile`, or `None` if `line` is not a header.
 fn columns(line: &str) -> Option<Vec<String>> {
     let mut words = line.split_whitespace();
     words.next().filter(|first| *first == "Percentile" && line.contains(" Latency"))?;
-    // The header of a table of quantiles has units.
+    // A header with units belongs to a quantile table instead.
     if !words.clone().all(|word| word.bytes().all(|byte| byte.is_ascii_alphabetic())) {
         return None;
     }
@@ -108,17 +108,17 @@ fn columns(line: &str) -> Option<Vec<String>> {
 }
 
 fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<Subject> {
-    let above = paste.lines[..header].iter_mut().rev().find(|line| !line.text.is_empty());
+    let previous_line = paste.lines[..header].iter_mut().rev().find(|line| !line.text.is_empty());
     let mut words: Vec<String> = Vec::new();
-    if let Some(line) = above.filter(|line| line.text.contains("histograms")) {
+    if let Some(line) = previous_line.filter(|line| line.text.contains("histograms")) {
         words = line.text.split_whitespace().map(String::from).collect();
         line.role = Role::Used;
     }
     let command = words.iter().position(|word| word == "tablehistograms" || word == "cfhistograms");
     let table = match command {
-        Some(at) => match &words[at + 1..] {
+        Some(index) => match &words[index + 1..] {
             [keyspace, table] => Some((keyspace.as_str(), table.as_str())),
-            [both] => both.split_once('.'),
+            [qualified_name] => qualified_name.split_once('.'),
             _ => None,
         },
         None if words.len() == 2 => words[0].split_once('/'),
@@ -137,12 +137,12 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
     paste.lines[header].role = Role::Used;
     for index in header + 1..paste.lines.len() {
         let words: Vec<&str> = paste.lines[index].text.split_whitespace().collect();
-        let wrong = |reason: &str| paste.place(index).error(reason);
+        let error = |reason: &str| paste.place(index).error(reason);
         let fraction = match words.first().copied() {
             None | Some("..." | "…") => None,
             Some(unit) if unit.starts_with('(') && rows.is_empty() => {
                 if words.iter().any(|unit| !["(micros)", "(bytes)"].contains(unit)) {
-                    return Err(wrong("an unknown unit").allowed("(micros) and (bytes)"));
+                    return Err(error("an unknown unit").allowed("(micros) and (bytes)"));
                 }
                 None
             }
@@ -152,7 +152,7 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
                 match word.strip_suffix('%').and_then(number).filter(|percent| (0.0..=100.0).contains(percent)) {
                     Some(percent) => Some(from_percent(percent)),
                     None if goes_on(paste, index, width) => {
-                        return Err(wrong("not a row of percentiles").hint("correct or remove the line"));
+                        return Err(error("not a row of percentiles").hint("correct or remove the line"));
                     }
                     None => break,
                 }
@@ -162,13 +162,13 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
             let cells: Option<Vec<f64>> = words[1..].iter().map(|cell| number(cell)).collect();
             let Some(cells) = cells.filter(|cells| cells.len() == width) else {
                 let reason = format!("the row {} needs {width} numbers, as the header has columns", words[0]);
-                return Err(wrong(&reason).hint("is it cut?"));
+                return Err(error(&reason).hint("is it cut?"));
             };
             if rows.iter().any(|row| row.fraction == fraction) {
-                return Err(wrong(&format!("a second row {}", words[0])).hint("paste each table with its header"));
+                return Err(error(&format!("a second row {}", words[0])).hint("paste each table with its header"));
             }
             if rows.len() == ROWS_MAX {
-                return Err(wrong(&format!("more than {ROWS_MAX} rows of percentiles")));
+                return Err(error(&format!("more than {ROWS_MAX} rows of percentiles")));
             }
             rows.push(PercentileRow { fraction, index, cells });
         }
@@ -181,7 +181,7 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Percen
     Ok(rows)
 }
 
-/// Whether the table continues past an unrecognised line, because that line or the next ends in the numbers of a row.
+/// Returns whether the table continues past an unrecognised line, because that line or the next has a row's numbers.
 fn goes_on(paste: &Paste<'_>, index: usize, width: usize) -> bool {
     let lines = paste.lines[index..].iter().filter(|line| !line.text.is_empty()).take(2);
     lines.take_while(|line| columns(&line.text).is_none()).any(|line| {
@@ -192,7 +192,7 @@ fn goes_on(paste: &Paste<'_>, index: usize, width: usize) -> bool {
     })
 }
 
-/// Whether most words of a line are numbers.
+/// Returns whether at least half of the words in a line are numbers.
 pub fn is_row(line: &str) -> bool {
     let (numbers, others): (Vec<&str>, Vec<&str>) = line.split_whitespace().partition(|word| number(word).is_some());
     numbers.len() >= others.len().max(1)
@@ -205,39 +205,43 @@ fn percentiles(
     name: &str,
 ) -> Result<Option<Percentiles>, InputError> {
     const HOUR_US: f64 = 3.6e9;
-    let mut found = Percentiles { points: Vec::new(), min: None, max: None };
+    let mut result = Percentiles { points: Vec::new(), min: None, max: None };
     // A column without data has zeros or NaN.
     for row in rows.iter().filter(|row| row.cells[column] != 0.0 && !row.cells[column].is_nan()) {
-        let wrong = |reason: &str| paste.place(row.index).error(reason).field(name);
+        let error = |reason: &str| paste.place(row.index).error(reason).field(name);
         if !(0.001..=HOUR_US).contains(&row.cells[column]) {
-            return Err(wrong("not a latency").allowed("microseconds, at most an hour"));
+            return Err(error("not a latency").allowed("microseconds, at most an hour"));
         }
         let value = Span((row.cells[column] * 1e3).round() as u64);
         match row.fraction {
-            0.0 => found.min = Some(value),
-            1.0 => found.max = Some(value),
-            _ if found.points.last().is_some_and(|(_, before)| *before > value) => {
-                return Err(wrong("less than the percentile before it"));
+            0.0 => result.min = Some(value),
+            1.0 => result.max = Some(value),
+            _ if result.points.last().is_some_and(|(_, previous)| *previous > value) => {
+                return Err(error("less than the percentile before it"));
             }
-            fraction => found.points.push((fraction, value)),
+            fraction => result.points.push((fraction, value)),
         }
     }
-    let (Some(&(_, first)), Some(&(_, last))) = (found.points.first(), found.points.last()) else { return Ok(None) };
-    // Percentiles are edges of buckets, so they may lie beyond the extremes.
-    Ok(Some(Percentiles { min: found.min.map(|min| min.min(first)), max: found.max.map(|max| max.max(last)), ..found }))
+    let (Some(&(_, first)), Some(&(_, last))) = (result.points.first(), result.points.last()) else { return Ok(None) };
+    // Percentiles are bucket edges, so they may lie outside the minimum and maximum.
+    Ok(Some(Percentiles {
+        min: result.min.map(|min| min.min(first)),
+        max: result.max.map(|max| max.max(last)),
+        ..result
+    }))
 }
 
-/// A number as `nodetool` prints it, with a decimal comma in some locales.
+/// Parses a number as `nodetool` prints it, with a decimal comma in some locales.
 pub fn number(word: &str) -> Option<f64> {
     word.replace(',', ".").parse().ok()
 }
 
-/// Without the rounding 99.9 % would not be 0.999.
+/// Converts a percentage to a fraction, rounding so that 99.9 % is exactly 0.999.
 pub fn from_percent(percent: f64) -> f64 {
     (percent * 1e6).round() / 1e8
 }
 
-/// Only the tables of percentiles in a text.
+/// Parses the percentile tables in `text`, and ignores everything else.
 pub fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
     // The quick test comes first because a table of samples may exceed the line limit of a `Paste`.
     if text.contains("Percentile") { read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }

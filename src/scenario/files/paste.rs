@@ -1,4 +1,4 @@
-//! The lines of a text that may have passed through a terminal, a mail or a chat.
+//! Splits pasted text into lines, and removes the noise added by terminals, email and chat.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
-/// The most lines of a pasted text: enough for two listings of the largest ring that a scenario may have.
+/// The maximum number of lines: enough for two listings of the largest ring that a scenario may have.
 const LINES_MAX: usize = 1 << 21;
 
 /// A source location: a file and a line.
@@ -14,7 +14,7 @@ const LINES_MAX: usize = 1 << 21;
 pub struct SourceLine {
     /// The name of the file.
     pub file: String,
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: usize,
 }
 
@@ -35,10 +35,10 @@ impl fmt::Display for SourceLine {
     }
 }
 
-/// What a line is.
+/// The classification of a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// No reader has used it yet.
+    /// Not yet consumed by any parser.
     Unused,
     /// A shell prompt with its command, or the fence of a code block. It ends the output above it.
     Prompt,
@@ -59,19 +59,19 @@ impl<'a> Paste<'a> {
     pub fn new(file: &'a str, text: &str) -> Result<Paste<'a>, InputError> {
         check_line_count(text, LINES_MAX).map_err(|error| error.in_file(file))?;
         // A recorded terminal session ends its lines with two carriage returns.
-        let ended = text.split('\n').flat_map(|line| line.trim_end_matches('\r').split('\r'));
-        Ok(Paste { file, lines: ended.map(line).collect() })
+        let raw_lines = text.split('\n').flat_map(|line| line.trim_end_matches('\r').split('\r'));
+        Ok(Paste { file, lines: raw_lines.map(line).collect() })
     }
 
-    /// The place of the line with this index.
+    /// Returns the location of the line at `index`.
     pub fn place(&self, index: usize) -> SourceLine {
         SourceLine { file: self.file.into(), line: index + 1 }
     }
 }
 
 fn line(raw: &str) -> Line {
-    let plain = plain(raw);
-    let text = unprefixed(&plain);
+    let sanitized = plain(raw);
+    let text = unprefixed(&sanitized);
     let trimmed = text.trim();
     match prompt(trimmed) {
         Some((prompt, statement)) if prompt.contains("cqlsh") => Line { text: statement.into(), role: Role::Unused },
@@ -81,7 +81,7 @@ fn line(raw: &str) -> Line {
     }
 }
 
-/// A line without colours, the marks of a quotation and the prefix of a log.
+/// Strips colours, quote markers and log prefixes from a line.
 pub fn undecorated(raw: &str) -> Cow<'_, str> {
     if raw.is_ascii() && !raw.contains('\u{1b}') {
         unprefixed(raw).into()
@@ -114,33 +114,33 @@ fn plain(raw: &str) -> String {
     text
 }
 
-/// Removes the marks of a quotation in a mail, and what a log has put before the line. The indentation stays.
+/// Strips email quote markers and log prefixes, keeping the indentation.
 fn unprefixed(mut text: &str) -> &str {
-    let prefixes: [fn(&str) -> Option<&str>; 3] = [|text| text.strip_prefix('>'), after_time, after_container];
-    while let Some(rest) = prefixes.iter().find_map(|after| after(text.trim_start())) {
+    let strippers: [fn(&str) -> Option<&str>; 3] = [|text| text.strip_prefix('>'), after_time, after_container];
+    while let Some(rest) = strippers.iter().find_map(|strip| strip(text.trim_start())) {
         text = rest.strip_prefix(' ').unwrap_or(rest);
     }
     text
 }
 
-/// What follows a time such as `2025-01-01T10:00:00.123Z` or `[2025-01-01 10:00:00]`.
+/// Strips a leading timestamp such as `2025-01-01T10:00:00.123Z` or `[2025-01-01 10:00:00]`.
 fn after_time(text: &str) -> Option<&str> {
     const PATTERN: &str = "0000-00-00T00:00:00";
     let (time, rest) = text.strip_prefix('[').unwrap_or(text).split_at_checked(PATTERN.len())?;
-    let fits = |(byte, wanted): (u8, u8)| match wanted {
+    let matches_pattern = |(byte, expected): (u8, u8)| match expected {
         b'0' => byte.is_ascii_digit(),
         b'T' => byte == b'T' || byte == b' ',
-        sign => byte == sign,
+        symbol => byte == symbol,
     };
-    if !time.bytes().zip(PATTERN.bytes()).all(fits) {
+    if !time.bytes().zip(PATTERN.bytes()).all(matches_pattern) {
         return None;
     }
-    let rest = rest.trim_start_matches(|sign: char| sign.is_ascii_digit() || ".,:+-Z]".contains(sign));
-    // The log files of Kubernetes name the stream.
+    let rest = rest.trim_start_matches(|symbol: char| symbol.is_ascii_digit() || ".,:+-Z]".contains(symbol));
+    // Kubernetes log files also name the output stream.
     Some(rest.strip_prefix(" stdout F").unwrap_or(rest))
 }
 
-/// What follows `[pod/NAME/CONTAINER]` of kubectl, or `NAME-1  |` of Docker Compose.
+/// Strips a leading `[pod/NAME/CONTAINER]` from kubectl, or `NAME-1  |` from Docker Compose.
 fn after_container(text: &str) -> Option<&str> {
     if let Some(rest) = text.strip_prefix("[pod/") {
         return Some(rest.split_once(']')?.1);
@@ -152,15 +152,15 @@ fn after_container(text: &str) -> Option<&str> {
 
 /// Splits a line into a prompt such as `ann@db1:~$` and what was typed after it.
 fn prompt(line: &str) -> Option<(&str, &str)> {
-    let is_end = |(at, sign): &(usize, char)| {
-        "$#>%".contains(*sign) && line[at + 1..].chars().next().is_none_or(char::is_whitespace)
+    let is_end = |(index, symbol): &(usize, char)| {
+        "$#>%".contains(*symbol) && line[index + 1..].chars().next().is_none_or(char::is_whitespace)
     };
-    let (at, sign) = line.char_indices().find(is_end)?;
-    let head = &line[..at];
-    // The name of a virtual environment may stand before the prompt.
+    let (index, symbol) = line.char_indices().find(is_end)?;
+    let head = &line[..index];
+    // The prompt may be preceded by the name of a virtual environment.
     let prompt_text = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).map_or(head, |(_, rest)| rest);
     let first = prompt_text.split(' ').next().unwrap_or("");
-    let is_prompt = match sign {
+    let is_prompt = match symbol {
         // In YAML this begins a comment.
         _ if head.starts_with('#') || first.ends_with(':') => false,
         '#' if prompt_text.is_empty() => false,
@@ -172,7 +172,7 @@ fn prompt(line: &str) -> Option<(&str, &str)> {
             first == prompt_text || first.contains('@') && prompt_text.split_whitespace().count() <= 2 || first == "PS"
         }
     };
-    is_prompt.then(|| (head, line[at + 1..].trim_start()))
+    is_prompt.then(|| (head, line[index + 1..].trim_start()))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Tables of quantiles: a fraction and a value in each row.
+//! Parses quantile tables, which have a fraction and a value in each row.
 
 use super::quantile_labels::{QUANTILE_HEADINGS, parse_named_quantile, parse_quantile};
 use super::samples::likely_value_columns;
@@ -11,32 +11,32 @@ use crate::scenario::quantity::{self, Dimension, ParseContext};
 use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
 use crate::scenario::text::excerpt;
 
-/// Reads the points of a quantile function.
+/// Parses the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {
     let mut sheet = Sheet::parse_numeric(text, 2)?;
-    // pandas' `describe` has the count, the mean and the deviation among the quantiles.
+    // The output of pandas' `describe` has rows for the count, mean and standard deviation among the quantiles.
     let is_point = |row: &TableLine<'_>| !is_summary(row.cell(0)) || parse_named_quantile(row.cell(0)).is_some();
     let first = sheet.rows().find(is_point).ok_or_else(no_rows_error)?;
     let width = if sheet.headings.is_empty() { first.width() } else { sheet.headings.len() }.max(2);
-    let [of_fractions, of_values] = columns(&mut sheet, &first, dimension)?;
-    let mark = sheet.detect_decimal_mark(&[of_fractions, of_values]);
-    let mut values = sheet.column(of_values, dimension, mark)?;
+    let [fraction_column, value_column] = columns(&mut sheet, &first, dimension)?;
+    let decimal_mark = sheet.detect_decimal_mark(&[fraction_column, value_column]);
+    let mut values = sheet.column(value_column, dimension, decimal_mark)?;
     sheet.inherit_unit(&mut values);
     let context = ParseContext { default_unit: None, ..values.context };
     let last = sheet
         .rows()
         .filter(is_point)
         .last()
-        .and_then(|row| quantity::parse_number(row.cell(of_fractions), context).ok());
-    let has_percent_sign = sheet.headings.get(of_fractions).is_some_and(|heading| heading.text.contains('%'));
+        .and_then(|row| quantity::parse_number(row.cell(fraction_column), context).ok());
+    let has_percent_sign = sheet.headings.get(fraction_column).is_some_and(|heading| heading.text.contains('%'));
     let in_percent = has_percent_sign || last.is_some_and(|last: Decimal| last.times(1) == Ok(100));
     let point = |row: &TableLine<'_>| {
         sheet.check_width(row, width, width)?;
-        let at =
-            parse_quantile(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
+        let fraction =
+            parse_quantile(row.cell(fraction_column), context, in_percent).map_err(|error| error.field("fraction"))?;
         values
             .parse_required_amount(row)
-            .map(|value| QuantilePoint { at: Fraction(at), value: T::of(value) })
+            .map(|value| QuantilePoint { at: Fraction(fraction), value: T::of(value) })
             .map_err(|error| error.field("value"))
     };
     let mut points = Vec::new();
@@ -53,8 +53,8 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
     Ok(Parsed { value: points, notices: sheet.notices })
 }
 
-/// A spectrum such as HdrHistogram's halves the tail until its rounded fractions repeat. Keeps the last row of each
-/// such fraction. Other repeats stay, since they show that a table has several series.
+/// Keeps only the last row of each repeated tail fraction. A percentile spectrum such as HdrHistogram's halves the tail
+/// until its rounded fractions repeat. Other duplicates are kept, since they reveal that a table has several series.
 pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, point: impl Fn(&P) -> (f64, V)) {
     const TAIL: f64 = 0.99;
     if rows.first().is_some_and(|first| point(first).0 < TAIL) && rows.is_sorted_by_key(&point) {
@@ -68,20 +68,21 @@ pub(super) fn drop_rounded_repeats<P: Copy, V: PartialOrd>(rows: &mut Vec<P>, po
     }
 }
 
-/// The columns of fractions and of values.
+/// Returns the indices of the fraction column and the value column.
 fn columns(sheet: &mut Sheet<'_>, first: &TableLine<'_>, dimension: Dimension) -> Result<[usize; 2], FileErrors> {
     let headings = &sheet.headings;
-    let is_named =
-        |at: &usize| QUANTILE_HEADINGS.contains(&&*headings[*at].name) || headings[*at].unit.as_deref() == Some("%");
-    let named = (0..headings.len()).find(is_named);
-    let mut likely = likely_value_columns(headings, first, dimension);
-    likely.retain(|at| Some(*at) != named);
-    match (named, &likely[..]) {
+    let is_quantile_heading = |index: &usize| {
+        QUANTILE_HEADINGS.contains(&&*headings[*index].name) || headings[*index].unit.as_deref() == Some("%")
+    };
+    let quantile_column = (0..headings.len()).find(is_quantile_heading);
+    let mut candidates = likely_value_columns(headings, first, dimension);
+    candidates.retain(|index| Some(*index) != quantile_column);
+    match (quantile_column, &candidates[..]) {
         (Some(1), _) if headings.len() == 2 => Ok([1, 0]),
         _ if headings.len() <= 2 => Ok([0, 1]),
-        (named, &[values]) if named.unwrap_or(0) != values => {
-            let [fractions, values] = [named.unwrap_or(0), values];
-            let [left, right] = [fractions, values].map(|at| excerpt(&headings[at].text));
+        (quantile_column, &[values]) if quantile_column.unwrap_or(0) != values => {
+            let [fractions, values] = [quantile_column.unwrap_or(0), values];
+            let [left, right] = [fractions, values].map(|index| excerpt(&headings[index].text));
             sheet.notices.push(format!("the quantiles are those of the columns {left} and {right}"));
             Ok([fractions, values])
         }
@@ -101,8 +102,8 @@ mod tests {
     use crate::kernel::time::Span;
 
     fn points(text: &str) -> Result<Vec<(f64, u64)>, FileErrors> {
-        let read = read::<Span>(text, Dimension::Time)?;
-        Ok(read.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
+        let parsed = read::<Span>(text, Dimension::Time)?;
+        Ok(parsed.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
     }
 
     #[test]

@@ -38,14 +38,14 @@ pub(super) struct Findings {
     pub notices: Vec<String>,
 }
 
-/// The numbers of a trace's operations that are due before their client group starts, and after it stops.
+/// The number of trace operations that fall before their client group starts, and after it stops.
 #[derive(Clone, Copy)]
 struct Outside {
     early: usize,
     late: usize,
 }
 
-/// A trace with the times that a group gives its rows: as recorded, spread over their seconds, or at a rate.
+/// A trace with the row times that a group uses: as recorded, spread within each second, or at a fixed rate.
 pub(in crate::scenario) struct TimedTrace {
     rows: Arc<Vec<TraceRow>>,
     clients: Option<u32>,
@@ -62,55 +62,56 @@ fn times(trace: &Trace, group: &ClientGroup) -> TraceTiming {
 
 impl TimedTrace {
     pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
-        let times = times(trace, group);
+        let timing = times(trace, group);
         TimedTrace {
-            rows: trace.rows_with_timing(times),
+            rows: trace.rows_with_timing(timing),
             clients: trace.clients,
-            is_spread: times == TraceTiming::Spread,
+            is_spread: timing == TraceTiming::Spread,
         }
     }
 
-    /// Also keeps the group's rows in the trace, so that its runs share them.
+    /// Like `new`, but also caches the retimed rows in `trace`, so that all runs share them.
     pub(super) fn prepare(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
         trace.cache_timing(times(trace, group));
         TimedTrace::new(trace, group)
     }
 
-    /// The trace as a group replays it.
-    pub fn replayed(&self, how: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
-        let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *how;
+    /// Converts the trace to the workload configuration that a group replays.
+    pub fn replayed(&self, arrival: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
+        let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *arrival;
         let [first, last] = self.ends();
         if period.is_none_or(|period| period > last) {
             return Replayed { rows: self.rows.clone(), keys, offset, speed, period };
         }
-        // A loop needs rows that lie within its first period.
+        // A looping trace needs rows that lie within its first period.
         let rows = self.rows.iter().map(|row| TraceRow { at: Span(row.at.0 - first.0), ..*row }).collect();
         Replayed { rows: Arc::new(rows), keys, offset: offset.saturating_add(first.0 as i64), speed, period }
     }
 
-    /// The times of the first and the last operation.
+    /// Returns the times of the first and last operations.
     fn ends(&self) -> [Span; 2] {
         [self.rows.first(), self.rows.last()].map(|row| row.map_or(Span::ZERO, |row| row.at))
     }
 
-    fn outside(&self, how: &TraceArrival, start: Span, stop: SimTime) -> Outside {
-        let once = self.replayed(&TraceArrival { period: None, ..how.clone() }, Arc::default());
-        let before = |end: u64| self.rows.partition_point(|row| once.time(row, 0).is_none_or(|at| at.0 < end));
-        Outside { early: before(start.0), late: self.rows.len() - before(stop.0) }
+    fn outside(&self, arrival: &TraceArrival, start: Span, stop: SimTime) -> Outside {
+        let single_pass = self.replayed(&TraceArrival { period: None, ..arrival.clone() }, Arc::default());
+        let count_before =
+            |end: u64| self.rows.partition_point(|row| single_pass.time(row, 0).is_none_or(|at| at.0 < end));
+        Outside { early: count_before(start.0), late: self.rows.len() - count_before(stop.0) }
     }
 
     /// Adapts a group to its trace: the group gets one session per client of the trace, and a different `count` in the
     /// file is an error. A trace that lies entirely after the group's active time, as one with dates does, is shifted
     /// to the group's start.
-    pub(super) fn fit(&self, group: &mut ClientGroup, says_count: bool, duration: Option<Span>) -> Findings {
-        let Arrival::Trace(how) = &mut group.arrival else { return Findings::default() };
+    pub(super) fn fit(&self, group: &mut ClientGroup, has_explicit_count: bool, duration: Option<Span>) -> Findings {
+        let Arrival::Trace(arrival) = &mut group.arrival else { return Findings::default() };
         let path = format!("clients.{}", group.name);
-        let Findings { wrong: mut reasons, mut notices } = Findings::default();
-        let mut wrong = |field: &str, reason| reasons.push((format!("{path}.{field}"), reason));
+        let Findings { wrong: mut errors, mut notices } = Findings::default();
+        let mut add_error = |field: &str, reason| errors.push((format!("{path}.{field}"), reason));
         let [first, last] = self.ends();
-        let all = self.rows.len();
-        if how.period.is_some_and(|period| period.0 <= last.0 - first.0) {
-            wrong(
+        let total = self.rows.len();
+        if arrival.period.is_some_and(|period| period.0 <= last.0 - first.0) {
+            add_error(
                 "arrival.trace.loop",
                 format!("must be longer than the trace, which spans {}", Span(last.0 - first.0)),
             );
@@ -121,43 +122,46 @@ impl TimedTrace {
             notices.push(text.to_string());
         }
         match self.clients {
-            Some(clients) if says_count && clients != group.count => {
-                wrong("count", format!("the trace names {clients} clients (got {}); leave it out", group.count));
+            Some(clients) if has_explicit_count && clients != group.count => {
+                add_error("count", format!("the trace names {clients} clients (got {}); leave it out", group.count));
             }
             Some(clients) if clients > SESSIONS => {
-                wrong("arrival.trace.file", format!("{clients} clients (allowed at most {SESSIONS})"));
+                add_error("arrival.trace.file", format!("{clients} clients (allowed at most {SESSIONS})"));
             }
             clients => group.count = clients.unwrap_or(group.count),
         }
         let stop = group.stop.into_iter().chain(duration).min().map_or(SimTime::MAX, |stop| SimTime(stop.0));
-        if self.outside(how, group.start, stop).late == all {
-            let start =
-                if how.speed == 1.0 { group.start.0 as i64 } else { (group.start.0 as f64 * how.speed).ceil() as i64 };
-            how.offset.0 = how.offset.0.saturating_add(start.saturating_sub(first.0 as i64)).max(-i64::MAX);
+        if self.outside(arrival, group.start, stop).late == total {
+            let start = if arrival.speed == 1.0 {
+                group.start.0 as i64
+            } else {
+                (group.start.0 as f64 * arrival.speed).ceil() as i64
+            };
+            arrival.offset.0 = arrival.offset.0.saturating_add(start.saturating_sub(first.0 as i64)).max(-i64::MAX);
             notices.push(
                 "all operations would come after the clients have stopped, so times count from the first row"
                     .to_string(),
             );
         }
-        if self.replayed(how, Arc::default()).expected(stop) >= MAX_OPERATIONS {
-            wrong("arrival.trace", "2^32 operations or more".into());
+        if self.replayed(arrival, Arc::default()).expected(stop) >= MAX_OPERATIONS {
+            add_error("arrival.trace", "2^32 operations or more".into());
         }
-        let Outside { early, late } = self.outside(how, group.start, stop);
-        if early + late >= all && (how.period.is_none() || early == 0) {
+        let Outside { early, late } = self.outside(arrival, group.start, stop);
+        if early + late >= total && (arrival.period.is_none() || early == 0) {
             let reason = format!(
-                "none of its {all} operations comes while the clients run; change `offset`, `speed` or `start`"
+                "none of its {total} operations comes while the clients run; change `offset`, `speed` or `start`"
             );
-            wrong("arrival.trace", reason);
+            add_error("arrival.trace", reason);
         }
         for (count, when) in [(early, "before the clients start"), (late, "after the clients have stopped")] {
             if count > 0 {
                 notices.push(format!(
-                    "{count} of {all} operations come {when} and are skipped (`offset` and `speed` move them)"
+                    "{count} of {total} operations come {when} and are skipped (`offset` and `speed` move them)"
                 ));
             }
         }
         Findings {
-            wrong: reasons,
+            wrong: errors,
             notices: notices.iter().map(|notice| format!("{path}.arrival.trace: {notice}")).collect(),
         }
     }

@@ -1,6 +1,6 @@
-//! The output of go-ycsb: `READ   - Takes(s): 20.0, Count: 20000, …, 99th(us): 2500`.
+//! Parses go-ycsb output: `READ   - Takes(s): 20.0, Count: 20000, …, 99th(us): 2500`.
 //!
-//! It prints such lines during a run too. Each covers the run so far, so the last line of an operation counts.
+//! The tool also prints such lines during a run. They are cumulative, so the last line of each operation is used.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::scenario::text::{contains, excerpt};
 
 const SIGN: &str = "- Takes(s):";
 
-/// `None` if the text is not go-ycsb's.
+/// Parses a report, or returns `None` if the text is not from go-ycsb.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, SIGN) {
         return Ok(None);
@@ -32,59 +32,62 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         let Some((before, fields)) = line.split_once(SIGN) else { continue };
         let name = before.split_whitespace().next_back().unwrap_or("");
-        let cells = summary(fields, number).map_err(|error| error.on_line(number))?;
+        let series = summary(fields, number).map_err(|error| error.on_line(number))?;
         if let Some(operation) = strip_failure_suffix(name) {
-            failures.insert(operation.to_string(), cells.count.unwrap_or(0));
+            failures.insert(operation.to_string(), series.count.unwrap_or(0));
             report.errors.push(number);
             continue;
         }
-        let known = report.operation(name)?;
-        if cells.count < known.count {
+        let existing = report.operation(name)?;
+        if series.count < existing.count {
             return Err(second_run(number).into());
         }
-        *known = RawSeries { kind: ycsb_operation(&name.replace('_', "-")), ..cells };
+        *existing = RawSeries { kind: ycsb_operation(&name.replace('_', "-")), ..series };
         report.load = Some(number);
     }
-    for (name, cells) in &mut report.operations {
-        cells.failure_rate =
-            cells.count.zip(failures.get(name)).map_or(0.0, |(good, bad)| share_of_failures(good, *bad));
-        cells.omits_failures = true;
+    for (name, series) in &mut report.operations {
+        series.failure_rate = series
+            .count
+            .zip(failures.get(name))
+            .map_or(0.0, |(succeeded, failed)| share_of_failures(succeeded, *failed));
+        series.omits_failures = true;
     }
     add_failures_of_parts(&mut report);
-    if report.operations.iter().any(|(_, cells)| cells.resolution == Resolution::Step(BUCKET)) {
+    if report.operations.iter().any(|(_, series)| series.resolution == Resolution::Step(BUCKET)) {
         report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());
     }
     Ok(Some(report))
 }
 
-/// The latencies of one line, from the value of `Takes(s)` on.
+/// Parses one summary line, starting at the value of `Takes(s)`.
 fn summary(fields: &str, line: u32) -> Result<RawSeries, InputError> {
-    let mut cells = RawSeries { resolution: Resolution::Step(Span::from_us(1)), ..RawSeries::default() };
-    let mut fastest = None;
+    let mut series = RawSeries { resolution: Resolution::Step(Span::from_us(1)), ..RawSeries::default() };
+    let mut min_latency = None;
     for field in fields.split(',').skip(1).map(str::trim) {
         let unknown = || InputError::new("not a field of go-ycsb").got(excerpt(field));
         let (name, value) = field.split_once(':').ok_or_else(unknown)?;
         match name {
             "OPS" => {}
-            "Avg(us)" => cells.mean = latency(value, 1e3).ok(),
-            "Count" => cells.count = Some(count(value).map_err(|error| error.field(name))?),
-            "Min(us)" => fastest = Some(latency(value, 1e3)?),
+            "Avg(us)" => series.mean = latency(value, 1e3).ok(),
+            "Count" => series.count = Some(count(value).map_err(|error| error.field(name))?),
+            "Min(us)" => min_latency = Some(latency(value, 1e3)?),
             _ => {
                 let percent = if name == "Max(us)" { Some("100") } else { name.strip_suffix("th(us)") };
-                let fraction =
-                    percent.and_then(|percent| parse_named_quantile(&format!("p{percent}"))).map(|at| at.to_f64());
-                let fraction = fraction.filter(|at| *at <= 1.0).ok_or_else(unknown)?;
-                cells.quantiles.push(QuantileRow { fraction, value: latency(value, 1e3)?, line });
+                let fraction = percent
+                    .and_then(|percent| parse_named_quantile(&format!("p{percent}")))
+                    .map(|quantile| quantile.to_f64());
+                let fraction = fraction.filter(|quantile| *quantile <= 1.0).ok_or_else(unknown)?;
+                series.quantiles.push(QuantileRow { fraction, value: latency(value, 1e3)?, line });
             }
         }
     }
     // Old releases count in buckets, print their upper edges, and have no median.
     let is_edge = |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET.0);
-    if cells.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {
-        for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
+    if series.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {
+        for row in series.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
             row.value.0 -= BUCKET.0;
         }
-        centre_in_buckets(&mut cells, fastest);
+        centre_in_buckets(&mut series, min_latency);
     }
-    Ok(cells)
+    Ok(series)
 }

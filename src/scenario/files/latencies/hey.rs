@@ -1,5 +1,5 @@
-//! The report of hey: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status, and no request
-//! without one.
+//! Parses a hey report: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status, but no
+//! request without a response.
 
 use super::Resolution;
 use super::keywords::is_success_status;
@@ -8,16 +8,16 @@ use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;
 
-/// hey keeps no more responses than these.
+/// The maximum number of responses that hey records.
 const RESPONSES_MAX: u64 = 1_000_000;
 
-/// `None` if the text is not hey's.
+/// Parses a report, or returns `None` if the text is not from hey.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Latency distribution:") || !contains(text, "% in ") {
         return Ok(None);
     }
     let mut responded = 0_u64;
-    let mut refused = 0_u64;
+    let mut error_responses = 0_u64;
     let mut unanswered = None::<u64>;
     let mut seconds = None;
     let mut rate = None;
@@ -39,7 +39,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 if status == "[404]" {
                     report.notes.push(format!("the responses 404 in line {line} count as answers"));
                 } else if !is_success_status(status.trim_matches(['[', ']'])) {
-                    refused = refused.saturating_add(responses);
+                    error_responses = error_responses.saturating_add(responses);
                     report.errors.push(line);
                 }
             }
@@ -56,13 +56,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         Ok(())
     })?;
-    // The rate counts all requests, so it shows the errors of a report that is cut short. Both factors are rounded.
+    // The rate counts all requests, so it reveals the errors of a truncated report. Both factors are rounded.
     let sent = seconds.zip(rate).map_or(0, |(time, rate)| (0.999 * time * rate) as u64);
     let is_complete = (1..RESPONSES_MAX).contains(&responded);
     let unanswered = unanswered.unwrap_or(if is_complete { sent.saturating_sub(responded) } else { 0 });
     let answered = if responded >= RESPONSES_MAX { sent.saturating_sub(unanswered).max(responded) } else { responded };
-    let silent = share_of_failures(answered, unanswered);
-    let failed = silent + (1.0 - silent) * share_of_failures(responded - refused, refused);
+    let unanswered_rate = share_of_failures(answered, unanswered);
+    let failure_rate =
+        unanswered_rate + (1.0 - unanswered_rate) * share_of_failures(responded - error_responses, error_responses);
     let exceeds_limit = match responded {
         0 => sent.saturating_sub(unanswered) > RESPONSES_MAX,
         // The count of responses stops at the limit, so only the rate can show that there were no more.
@@ -72,13 +73,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if exceeds_limit {
         drop_mean(&mut report);
     }
-    Ok(Some(report.with_requests((responded > 0).then_some(responded), failed)))
+    Ok(Some(report.with_requests((responded > 0).then_some(responded), failure_rate)))
 }
 
-/// hey divides the total time of all responses by the number that it has kept (`finalize` in `requester/report.go`).
+/// Discards the mean, because hey divides the total time of all responses by the number that it has recorded
+/// (`finalize` in `requester/report.go`).
 fn drop_mean(report: &mut Report) {
-    for (_, cells) in &mut report.operations {
-        if cells.mean.take().is_some() {
+    for (_, series) in &mut report.operations {
+        if series.mean.take().is_some() {
             report.notes.push("the mean is left out, since hey overstates it above a million responses".into());
         }
     }

@@ -1,4 +1,4 @@
-//! The summary of k6: `http_req_duration...: avg=4.1ms med=3.71ms p(95)=6.53ms`, with lines for some tags below it.
+//! Parses the k6 summary: `http_req_duration...: avg=4.1ms med=3.71ms p(95)=6.53ms`, followed by lines for some tags.
 
 use dynamo_sim_data::files::latencies::load_generators::K6_METRIC;
 
@@ -7,41 +7,42 @@ use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 
-/// The line of the requests that succeeded.
+/// The tag of the line for successful requests.
 const SUCCESSES: &str = "expected_response:true";
 
-/// The latencies of HTTP requests, or of the metric or the line in braces that `tag` names. `None` if the text is not k6's.
+/// Parses the latencies of HTTP requests, or of the metric or line in braces that `tag` selects. Returns `None` if the
+/// text is not from k6.
 pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "..:") || !contains(text, " med=") && !contains(text, " p(") {
         return Ok(None);
     }
-    // A full summary goes on to repeat the metrics for each scenario and group.
+    // A full summary then repeats the metrics for each scenario and group.
     let totals = ["█ SCENARIO:", "█ GROUP:"].iter().fold(text, |text, title| text.split(title).next().unwrap_or(text));
     let mut metric = String::new();
     let mut trends = Vec::new();
-    let mut all = None;
-    let mut failed = 0.0;
+    let mut total = None;
+    let mut failure_rate = 0.0;
     let mut report = Report::of_lines(totals, |report, line, words| {
         let joined = words.join(" ");
         let Some((name, values)) = joined.split_once("..: ") else { return Ok(()) };
-        let is_part = name.contains('{');
+        let is_submetric = name.contains('{');
         let name = name.trim_matches(['✓', '✗', ' ', '.', '{', '}']);
-        if !is_part {
+        if !is_submetric {
             metric = name.into();
         }
         let first = values.split(' ').next().unwrap_or(values);
         match name {
             "http_reqs" => {
-                all = Some(count(first)?);
+                total = Some(count(first)?);
                 report.load = Some(line);
             }
             "http_req_failed" => {
-                failed = share(first)?;
-                if failed > 0.0 {
+                failure_rate = share(first)?;
+                if failure_rate > 0.0 {
                     report.errors.push(line);
                 }
             }
-            _ if first.contains('=') && (!is_part || metric == K6_METRIC) => {
+            _ if first.contains('=') && (!is_submetric || metric == K6_METRIC) => {
                 trends.push((name.to_string(), values.to_string(), line))
             }
             _ => {}
@@ -65,25 +66,25 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     if tag.is_none() {
         report.notes.push(format!("{K6_METRIC} mixes all HTTP methods; `k6 run --out csv=FILE` keeps them apart, and `tag:NAME=FILE` takes a line in braces"));
     }
-    let values_of = |wanted: &str| trends.iter().find(|(name, ..)| name == wanted).map(|(_, values, _)| values);
-    if failed > 0.0
-        && let (Some(requests), Some(successes)) = (values_of(K6_METRIC), values_of(SUCCESSES))
+    let find_values = |wanted: &str| trends.iter().find(|(name, ..)| name == wanted).map(|(_, values, _)| values);
+    if failure_rate > 0.0
+        && let (Some(requests), Some(successes)) = (find_values(K6_METRIC), find_values(SUCCESSES))
         && are_as_fast(requests, successes)
     {
-        report.doubt(failed, "they were no slower than the others, and k6 also counts the status 404");
+        report.doubt(failure_rate, "they were no slower than the others, and k6 also counts the status 404");
         report.errors.clear();
-        all = all.map(|all| (all as f64 * (1.0 - failed)) as u64);
-        failed = 0.0;
+        total = total.map(|total| (total as f64 * (1.0 - failure_rate)) as u64);
+        failure_rate = 0.0;
     }
-    let requests = if tag.is_none() { all } else { None };
-    let mut report = report.with_requests(requests, failed);
-    for (_, cells) in &mut report.operations {
-        cells.max_count = all;
+    let requests = if tag.is_none() { total } else { None };
+    let mut report = report.with_requests(requests, failure_rate);
+    for (_, series) in &mut report.operations {
+        series.max_count = total;
     }
     Ok(Some(report))
 }
 
-/// Whether the mean and the percentiles of all requests are about those of the successes, so that none has timed out.
+/// Returns whether the mean and percentiles of all requests are close to those of the successes, so none timed out.
 fn are_as_fast(requests: &str, successes: &str) -> bool {
     let time = |pair: &str| duration(pair.split_once('=')?.1).ok();
     let mut pairs = requests.split(' ').zip(successes.split(' '));

@@ -1,4 +1,4 @@
-//! The information that the user supplies about a file of latencies when the file lacks it.
+//! Parses the label with which the user supplies information that a latency file lacks.
 
 use super::MeasurementSetup;
 use super::keywords::{normalize_level, parse_op_kind};
@@ -7,7 +7,7 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::{parse_duration, parse_rate};
 use crate::workload::OpKind;
 
-/// The words before the file in `--measured LABEL=FILE`.
+/// The parsed `LABEL` in `--measured LABEL=FILE`.
 #[derive(Clone, Debug, Default)]
 pub struct Label {
     pub(super) kind: Option<OpKind>,
@@ -19,10 +19,10 @@ pub struct Label {
 }
 
 impl Label {
-    /// Reads words with commas between them, such as `get,client:east`.
+    /// Parses a comma-separated label such as `get,client:east`.
     ///
     /// # Errors
-    /// A word is unknown.
+    /// Fails if a part of the label is invalid.
     pub fn parse(text: &str) -> Result<Label, InputError> {
         let mut label = Label::default();
         for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {

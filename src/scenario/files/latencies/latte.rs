@@ -1,4 +1,4 @@
-//! The report of latte: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
+//! Parses a latte report: sections such as `CYCLE LATENCY for read [ms]`, with a row for each percentile.
 
 use super::columns::QuantileRow;
 use super::keywords::normalize_level;
@@ -11,20 +11,20 @@ use crate::scenario::text::{contains, excerpt};
 
 const OF_FUNCTION: &str = "CYCLE LATENCY for ";
 
-/// The section of all requests, under its present name and an earlier one.
+/// The current and the former title of the section that covers all requests.
 const OF_ALL: [&str; 2] = ["RESPONSE LATENCY [ms]", "RESPONSE TIMES [ms]"];
 
-/// `None` if the text is not latte's.
+/// Parses a report, or returns `None` if the text is not from latte.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let has_functions = contains(text, OF_FUNCTION);
     if !has_functions && !OF_ALL.iter().any(|title| contains(text, title)) {
         return Ok(None);
     }
     let mut report = Report::default();
-    let mut wrong = FileErrors::default();
+    let mut parse_errors = FileErrors::default();
     // The function that the current section measures, and whether the section's rows are used.
     let mut section = None::<(String, bool)>;
-    let mut counts_requests = false;
+    let mut has_requests_per_op = false;
     let mut cycles = None;
     let mut errors = 0;
     for (number, line) in lines(text) {
@@ -36,11 +36,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             if has_functions {
                 report.notes.push(format!("the section in line {number} is left out: it mixes all functions"));
             }
-        } else if let Some((name, counts)) = section.as_ref()
+        } else if let Some((name, is_used)) = section.as_ref()
             && !line.contains("══")
         {
-            if *counts {
-                row(&mut report, name, &words, number).unwrap_or_else(|error| wrong.add(number, error));
+            if *is_used {
+                row(&mut report, name, &words, number).unwrap_or_else(|error| parse_errors.add(number, error));
             }
             section.take_if(|_| words[0] == "Max");
         } else {
@@ -49,20 +49,20 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             match words[..] {
                 ["Consistency", word] => report.level = normalize_level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
-                ["Cycles" | "Calls", "[op]", all, ..] => cycles = count(all).ok(),
+                ["Cycles" | "Calls", "[op]", total, ..] => cycles = count(total).ok(),
                 ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if count(failed) != Ok(0) => {
                     errors = errors.max(count(failed).unwrap_or(0));
                     report.errors.push(number);
                 }
                 [_, "[req/op]", count, ..] | ["[req/op]", count, ..] if has_functions => {
-                    counts_requests = true;
-                    one_request(count).unwrap_or_else(|error| wrong.add(number, error));
+                    has_requests_per_op = true;
+                    one_request(count).unwrap_or_else(|error| parse_errors.add(number, error));
                 }
                 ["Min" | "Max", _, ..] => report.unread.push(number),
                 [percent, _, "±", _] if percent.parse::<f64>().is_ok() => report.unread.push(number),
                 [.., last]
                     if line.contains("Consistency")
-                        || ["One", "Quorum", "All"].iter().any(|end| last.ends_with(end)) =>
+                        || ["One", "Quorum", "All"].iter().any(|suffix| last.ends_with(suffix)) =>
                 {
                     report.unread.push(number)
                 }
@@ -70,21 +70,21 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             }
         }
     }
-    if has_functions && !counts_requests {
+    if has_functions && !has_requests_per_op {
         report
             .notes
             .push("latte times whole functions, and no line gives `req/op`; each is taken as one request".into());
     }
-    let failed = cycles.map_or(0.0, |all| share_of_failures(all.saturating_sub(errors), errors));
-    for (name, cells) in &mut report.operations {
-        cells.kind = name.split('_').find_map(parse_op_kind);
-        cells.max_count = cycles;
-        cells.failure_rate = failed;
+    let failure_rate = cycles.map_or(0.0, |total| share_of_failures(total.saturating_sub(errors), errors));
+    for (name, series) in &mut report.operations {
+        series.kind = name.split('_').find_map(parse_op_kind);
+        series.max_count = cycles;
+        series.failure_rate = failure_rate;
     }
-    wrong.into_result(Some(report))
+    parse_errors.into_result(Some(report))
 }
 
-/// Fails unless each cycle makes one request. A cycle is a call of a function, which may make several.
+/// Fails unless each cycle makes one request. A cycle is one function call, which may make several.
 fn one_request(per_cycle: &str) -> Result<(), InputError> {
     if per_cycle.parse() == Ok(1.0) {
         return Ok(());
@@ -104,8 +104,8 @@ fn row(report: &mut Report, name: &str, words: &[&str], line: u32) -> Result<(),
     };
     let fraction = parse_named_quantile(label)
         .or_else(|| parse_named_quantile(&format!("p{label}")))
-        .map(|at| at.to_f64())
-        .filter(|at| *at <= 1.0);
+        .map(|quantile| quantile.to_f64())
+        .filter(|quantile| *quantile <= 1.0);
     let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").allowed("Min, Max, or 0 to 100"))?;
     report.quantile(name, QuantileRow { fraction, value: latency(value, 1e6)?, line }).map(|_| ())
 }

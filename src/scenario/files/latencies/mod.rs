@@ -1,6 +1,6 @@
-//! Measured latencies of whole requests: `nodetool proxyhistograms`, the output of load generators, and tables.
+//! Parses measured end-to-end latencies from `nodetool proxyhistograms`, load generator output, and tables.
 //!
-//! Each line or column that may have latencies is taken, named in a notice, or an error.
+//! Nothing is dropped silently: each line or column that may hold latencies is used, named in a notice, or rejected.
 
 mod go_ycsb;
 mod hey;
@@ -39,16 +39,16 @@ pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-str
                            k6, hey, wrk, wrk2 and vegeta, the CSV of JMeter and Locust, an HdrHistogram log, a table of \
                            samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
 
-/// The quantiles that are taken from samples, and from a table that has more than these.
+/// The quantiles computed from samples. A table with more quantiles than these is reduced to them.
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];
 
-/// A simulation has too few requests for the quantiles beyond these.
+/// The range of usable quantiles. A simulation has too few requests for those outside it.
 const USABLE: std::ops::RangeInclusive<f64> = 0.01..=0.999;
 
-/// Reads the series of a file, and says which of its parts were skipped.
+/// Parses the latency series in a file, with notices about any parts that were skipped.
 ///
 /// # Errors
-/// The file is none of the [`FORMATS`], or is damaged.
+/// Fails if the file is in none of the [`FORMATS`], or is malformed.
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencySeries>>, FileErrors> {
     let text = &*normalize_text(text);
     let tables = read_histograms(file, text)?;
@@ -65,29 +65,29 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
         vegeta::read(text)?,
     ];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
-    let mut found = Found { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
+    let mut collector = Found { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
     let is_log = histogram_log::is_log(text);
-    let is_printed = !tables.is_empty() || !reports.is_empty();
-    if label.tag.is_some() && is_printed && reports.is_empty() {
+    let is_tool_output = !tables.is_empty() || !reports.is_empty();
+    if label.tag.is_some() && is_tool_output && reports.is_empty() {
         return Err(FileErrors::for_file("the label does not fit: nodetool prints no tags"));
     }
-    if label.unit.is_some() && is_printed {
-        found.notes.push("`unit` in the label has no effect, since the report prints its own".into());
+    if label.unit.is_some() && is_tool_output {
+        collector.notes.push("`unit` in the label has no effect, since the report prints its own".into());
     }
-    if label.column.is_some() && (is_log || is_printed) {
+    if label.column.is_some() && (is_log || is_tool_output) {
         return Err(FileErrors::for_file("the label does not fit: only tables have columns"));
     }
-    if is_printed {
-        reports.into_iter().try_for_each(|report| found.report(report))?;
-        found.histograms(&tables)?;
+    if is_tool_output {
+        reports.into_iter().try_for_each(|report| collector.report(report))?;
+        collector.histograms(&tables)?;
     } else if is_log {
-        found.log(text)?;
+        collector.log(text)?;
     } else {
-        found.table(text).map_err(|errors| without_summary(text).unwrap_or(errors))?;
+        collector.table(text).map_err(|errors| without_summary(text).unwrap_or(errors))?;
     }
-    found.series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
-    found.name_unusable_series()?;
-    let Found { series, notes, .. } = found;
+    collector.series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
+    collector.name_unusable_series()?;
+    let Found { series, notes, .. } = collector;
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
         return Err(FileErrors::for_file(format!(
@@ -98,29 +98,30 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<LatencyS
     Ok(Parsed { value: series, notices: notes.iter().map(|note| format!("{file}: {note}")).collect() })
 }
 
+/// Collects the latency series of one file, and the notices about it.
 struct Found<'a> {
     file: &'a str,
     label: &'a Label,
     series: Vec<LatencySeries>,
-    /// The series that are left out, each with its name.
+    /// The series that were rejected, each with its name.
     unusable: Vec<(String, Unusable)>,
     notes: Vec<String>,
 }
 
 impl Found<'_> {
-    /// Whether the label admits this operation. What is wrong with the series of another one is no error.
-    fn wants(&self, cells: &RawSeries) -> bool {
-        self.label.kind.zip(cells.kind).is_none_or(|(wanted, found)| wanted == found)
+    /// Returns whether the label selects this series' operation. Problems in other series are not errors.
+    fn wants(&self, raw: &RawSeries) -> bool {
+        self.label.kind.zip(raw.kind).is_none_or(|(wanted, actual)| wanted == actual)
     }
 
-    /// Adds a note that several series may share.
+    /// Adds a notice unless it is already present, since several series may cause the same one.
     fn note(&mut self, note: String) {
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
     }
 
-    /// Says which series are left out. Only a file without any other is refused.
+    /// Reports the rejected series. This is an error only if the file has no usable series.
     fn name_unusable_series(&mut self) -> Result<(), FileErrors> {
         for (name, unusable) in std::mem::take(&mut self.unusable) {
             let text = format!("the {name} are left out: {}", unusable.reason);
@@ -133,29 +134,29 @@ impl Found<'_> {
         Ok(())
     }
 
-    /// Adds a series; `None` if it is left out.
-    fn add(&mut self, mut cells: RawSeries) -> Result<Option<&mut LatencySeries>, FileErrors> {
-        if !self.wants(&cells) {
+    /// Validates and adds a series. Returns `None` if it is filtered out or rejected.
+    fn add(&mut self, mut raw: RawSeries) -> Result<Option<&mut LatencySeries>, FileErrors> {
+        if !self.wants(&raw) {
             return Ok(None);
         }
-        cells.mean.take_if(|mean| mean.0 == 0 || !cells.samples.is_empty());
-        cells.sort_samples();
-        if !cells.samples.is_empty() {
-            cells.quantiles = of_sorted_samples(&cells.samples);
-            cells.resolution = Resolution::from_samples(&cells.samples);
-            cells.count = Some(cells.samples.len() as u64);
+        raw.mean.take_if(|mean| mean.0 == 0 || !raw.samples.is_empty());
+        raw.sort_samples();
+        if !raw.samples.is_empty() {
+            raw.quantiles = of_sorted_samples(&raw.samples);
+            raw.resolution = Resolution::from_samples(&raw.samples);
+            raw.count = Some(raw.samples.len() as u64);
         }
-        let LeftOut { for_failures: failed, notes } = match trust::keep_trusted(&mut cells) {
-            Ok(left_out) => left_out,
+        let LeftOut { for_failures: failure_rate, notes } = match trust::keep_trusted(&mut raw) {
+            Ok(discarded) => discarded,
             Err(unusable) => {
-                self.unusable.push((series_name(&cells), unusable));
+                self.unusable.push((series_name(&raw), unusable));
                 return Ok(None);
             }
         };
         for note in notes {
             self.note(note);
         }
-        let RawSeries { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } = cells;
+        let RawSeries { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } = raw;
         let (points, max) = of_quantiles(quantiles)?;
         let max = samples.last().copied().or(max);
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
@@ -163,14 +164,14 @@ impl Found<'_> {
             return Err(error.hint("are they timestamps, or in another unit?").into());
         }
         let label = self.label;
-        if let Some((found, given)) =
-            level.as_ref().zip(label.setup.level.as_ref()).filter(|(found, given)| found != given)
+        if let Some((actual, labeled)) =
+            level.as_ref().zip(label.setup.level.as_ref()).filter(|(actual, labeled)| actual != labeled)
         {
-            return Err(FileErrors::for_file(format!("it was measured at {found}, and its label says {given}")));
+            return Err(FileErrors::for_file(format!("it was measured at {actual}, and its label says {labeled}")));
         }
         let kind = kind.or(label.kind);
         let mut setup = MeasurementSetup { level: level.or(label.setup.level.clone()), ..label.setup.clone() };
-        self.apply_quorums(&mut setup, cells.quorums, kind);
+        self.apply_quorums(&mut setup, raw.quorums, kind);
         self.series.push(LatencySeries {
             source: self.file.into(),
             kind,
@@ -178,12 +179,12 @@ impl Found<'_> {
             setup,
             measured_at: MeasurementPoint::Client,
             points,
-            mean: cells.mean,
+            mean: raw.mean,
             resolution,
             max,
             count,
-            failure_rate: failed,
-            failure_warnings: cells.failure_warnings,
+            failure_rate,
+            failure_warnings: raw.failure_warnings,
             has_synthetic_samples,
         });
         Ok(self.series.last_mut())
@@ -199,7 +200,7 @@ impl Found<'_> {
             self.note("its columns for R and W take precedence over the levels in the label".into());
         }
         setup.write_level = quorums.write.or(setup.write_level.take()).or(setup.level.clone());
-        // Without a level of their own, writes would take that of the reads.
+        // Writes without a level of their own would inherit the read level.
         let is_write = matches!(kind, Some(OpKind::Put | OpKind::Delete));
         if quorums.read.is_some() && (setup.write_level.is_some() || !is_write) {
             setup.level = quorums.read;
@@ -207,25 +208,25 @@ impl Found<'_> {
     }
 
     fn histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
-        let (of_requests, of_storage): (Vec<_>, Vec<_>) =
+        let (request_tables, storage_tables): (Vec<_>, Vec<_>) =
             tables.iter().partition(|table| table.subject == Subject::Requests);
-        if let Some(first) = of_storage.first()
-            && of_requests.is_empty()
+        if let Some(first) = storage_tables.first()
+            && request_tables.is_empty()
             && self.series.is_empty()
         {
             let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
             let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
             return Err(error.hint(hint).into());
         }
-        for table in of_requests {
+        for table in request_tables {
             let columns = [(OpKind::Get, &table.read), (OpKind::Put, &table.write)];
             for (kind, column) in columns.into_iter().filter_map(|(kind, column)| Some((kind, column.as_ref()?))) {
                 let line = table.place.line as u32;
                 let points = column.points.iter().copied().chain(column.max.map(|max| (1.0, max)));
                 let quantiles = points.map(|(fraction, value)| QuantileRow { fraction, value, line }).collect();
                 let resolution = Resolution::from_nodetool(&column.points);
-                let cells = RawSeries { kind: Some(kind), quantiles, resolution, ..RawSeries::default() };
-                if let Some(series) = self.add(cells)? {
+                let raw = RawSeries { kind: Some(kind), quantiles, resolution, ..RawSeries::default() };
+                if let Some(series) = self.add(raw)? {
                     series.measured_at = MeasurementPoint::Coordinator;
                 }
             }
@@ -237,24 +238,26 @@ impl Found<'_> {
 
     fn report(&mut self, report: Report) -> Result<(), FileErrors> {
         self.notes.extend(report.notes(self.label.setup.rate.is_some()));
-        let names: Vec<_> = report.operations.iter().map(|(name, cells)| (name.as_str(), cells.kind)).collect();
-        let chosen = self.chosen(&names)?;
+        let names: Vec<_> = report.operations.iter().map(|(name, raw)| (name.as_str(), raw.kind)).collect();
+        let selected = self.chosen(&names)?;
         let label = &self.label.setup;
-        let printed = report.write_level.as_ref();
-        if let Some((found, given)) = printed.zip(label.write_level.as_ref()).filter(|(found, given)| found != given) {
+        let reported_level = report.write_level.as_ref();
+        if let Some((actual, labeled)) =
+            reported_level.zip(label.write_level.as_ref()).filter(|(actual, labeled)| actual != labeled)
+        {
             return Err(FileErrors::for_file(format!(
-                "its writes were measured at {found}, and its label says {given}"
+                "its writes were measured at {actual}, and its label says {labeled}"
             )));
         }
-        for ((_, cells), _) in report.operations.into_iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen) {
-            if !self.wants(&cells) {
+        for ((_, raw), _) in report.operations.into_iter().zip(selected).filter(|(_, is_selected)| *is_selected) {
+            if !self.wants(&raw) {
                 continue;
             }
-            if cells.count.or(cells.max_count).is_none() && cells.samples.is_empty() {
+            if raw.count.or(raw.max_count).is_none() && raw.samples.is_empty() {
                 self.note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
             }
-            if let Some(LatencySeries { setup, .. }) = self.add(cells)? {
-                setup.write_level = printed.cloned().or(setup.write_level.take());
+            if let Some(LatencySeries { setup, .. }) = self.add(raw)? {
+                setup.write_level = reported_level.cloned().or(setup.write_level.take());
             }
         }
         Ok(())
@@ -262,56 +265,56 @@ impl Found<'_> {
 
     /// Selects the load generator's operations to use. If an operation is timed twice, the timing from the intended
     /// start is used.
-    fn chosen(&mut self, all: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
-        let has = |wanted: &str| all.iter().any(|(name, _)| *name == wanted);
+    fn chosen(&mut self, operations: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
+        let has = |wanted: &str| operations.iter().any(|(name, _)| *name == wanted);
         if let Some(tag) = &self.label.tag {
             let error = if !has(tag) {
-                InputError::new(format!("no tag {tag:?}")).suggest(tag, all.iter().map(|entry| entry.0))
+                InputError::new(format!("no tag {tag:?}")).suggest(tag, operations.iter().map(|entry| entry.0))
             } else if tag.ends_with("-wt") {
                 InputError::new(format!("{tag:?} is the wait before a request")).hint("take -rt or -st")
             } else {
-                return Ok(all.iter().map(|(name, _)| name == tag).collect());
+                return Ok(operations.iter().map(|(name, _)| name == tag).collect());
             };
             return Err(error.into());
         }
-        let is_part = |name: &str| {
+        let is_partial = |name: &str| {
             name.ends_with("-wt")
                 || has(&format!("Intended-{name}"))
                 || name == "uncorrected" && has("recorded")
                 || name.strip_prefix("raw").is_some_and(|rest| has(&format!("co-fixed{rest}")))
                 || name.strip_suffix("-st").is_some_and(|stem| has(&format!("{stem}-rt")))
         };
-        let is_alone = all.iter().filter(|(name, _)| !is_part(name)).count() == 1;
+        let is_only_operation = operations.iter().filter(|(name, _)| !is_partial(name)).count() == 1;
 
-        let mut chosen = Vec::new();
-        for &(name, kind) in all {
-            let objection = if is_part(name) {
+        let mut selected = Vec::new();
+        for &(name, kind) in operations {
+            let skip_reason = if is_partial(name) {
                 Some("it is only a part of the latency")
-            } else if kind.is_none() && !is_alone {
+            } else if kind.is_none() && !is_only_operation {
                 Some("`get,tag:TAG=FILE` reads a tag as gets")
             } else {
                 None
             };
-            if let Some(objection) = objection {
-                self.notes.push(format!("the tag {} is skipped; {objection}", excerpt(name)));
+            if let Some(skip_reason) = skip_reason {
+                self.notes.push(format!("the tag {} is skipped; {skip_reason}", excerpt(name)));
             }
-            chosen.push(objection.is_none());
+            selected.push(skip_reason.is_none());
         }
-        Ok(chosen)
+        Ok(selected)
     }
 
     fn log(&mut self, text: &str) -> Result<(), FileErrors> {
         let label = self.label;
         let log = histogram_log::read(text)?;
-        // YCSB has a log for each operation, in microseconds.
-        let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
-        let operation = |tag: &str| match of_ycsb {
+        // YCSB writes one log per operation, in microseconds.
+        let ycsb_name = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
+        let operation = |tag: &str| match ycsb_name {
             Some(name) if tag.is_empty() => label.kind.or(ycsb_operation(name)),
-            _ => parse_op_kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag))
+            _ => parse_op_kind([".ok", "-rt", "-st"].iter().find_map(|suffix| tag.strip_suffix(suffix)).unwrap_or(tag))
                 .or(scylla_bench::operation(tag)),
         };
         let names: Vec<_> = log.sets.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
-        let unit = label.unit.or(of_ycsb.map(|_| Span(1_000)));
+        let unit = label.unit.or(ycsb_name.map(|_| Span(1_000)));
         for ((values, (_, kind)), _) in log.sets.values().zip(&names).zip(self.chosen(&names)?).filter(|entry| entry.1)
         {
             if unit.is_none() && log.unit_warning(values).is_some() {
@@ -346,7 +349,7 @@ impl Found<'_> {
             columns::TableSelection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
         let table = columns::read(text, selection)?.ok_or_else(unknown_format)?;
         self.notes.extend(table.notices);
-        table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
+        table.value.into_iter().try_for_each(|raw| self.add(raw).map(|_| ()))
     }
 }
 
@@ -356,15 +359,15 @@ fn unknown_format() -> FileErrors {
     ))
 }
 
-fn series_name(cells: &RawSeries) -> String {
-    let mut name = format!("{}s", cells.kind.map_or("request", op_kind_name));
-    if let Some(client) = &cells.client {
+fn series_name(raw: &RawSeries) -> String {
+    let mut name = format!("{}s", raw.kind.map_or("request", op_kind_name));
+    if let Some(client) = &raw.client {
         name += &format!(" of {}", excerpt(client));
     }
-    if let Some(level) = &cells.level {
+    if let Some(level) = &raw.level {
         name += &format!(" at {level}");
     }
-    for (side, quorum) in [("R", &cells.quorums.read), ("W", &cells.quorums.write)] {
+    for (side, quorum) in [("R", &raw.quorums.read), ("W", &raw.quorums.write)] {
         if let Some(quorum) = quorum {
             name += &format!(" {side}={quorum}");
         }
@@ -372,7 +375,7 @@ fn series_name(cells: &RawSeries) -> String {
     name
 }
 
-/// Fractions with their latencies, and the slowest request.
+/// Quantiles as (fraction, latency) pairs, and the maximum latency.
 type Points = (Vec<(f64, Span)>, Option<Span>);
 
 fn of_sorted_samples(values: &[Span]) -> Vec<QuantileRow> {
@@ -380,7 +383,7 @@ fn of_sorted_samples(values: &[Span]) -> Vec<QuantileRow> {
     FRACTIONS.map(|fraction| QuantileRow { fraction, value: value(fraction), line: 0 }).into()
 }
 
-/// Signs of the tools whose output has something before its summary.
+/// Tools that print something before their summary, each with a string that identifies that output.
 const BEGINNINGS: [(&str, &str); 10] = [
     ("cassandra-stress", "total ops,"),
     ("cassandra-stress", "Stress Settings"),
@@ -394,9 +397,9 @@ const BEGINNINGS: [(&str, &str); 10] = [
     ("k6", "execution: local"),
 ];
 
-/// The error for a text that is no table, if it is the beginning of a report.
+/// Returns an error if `text`, which is not a valid table, is the start of a report without its summary.
 fn without_summary(text: &str) -> Option<FileErrors> {
-    let (tool, _) = BEGINNINGS.iter().find(|(_, sign)| text.contains(sign))?;
+    let (tool, _) = BEGINNINGS.iter().find(|(_, marker)| text.contains(marker))?;
     let error = InputError::new(format!("this output of {tool} ends before its summary"));
     Some(error.hint("give the whole output of a run that has finished").into())
 }
@@ -407,12 +410,12 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
     if let Some(pair) =
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
     {
-        let wrong = if pair[0].fraction == pair[1].fraction {
+        let problem = if pair[0].fraction == pair[1].fraction {
             "repeats the quantile"
         } else {
             "is faster than the lower quantile"
         };
-        let error = InputError::new(format!("this {wrong} in line {}", pair[0].line)).on_line(pair[1].line);
+        let error = InputError::new(format!("this {problem} in line {}", pair[0].line)).on_line(pair[1].line);
         return Err(error.hint("if the rows are of several runs, choose one by a cell, as in `tag:CELL=FILE`").into());
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);

@@ -1,4 +1,4 @@
-//! What the reports of load generators have in common: operations by name, and lines that are left out.
+//! The representation of a load generator's report, and helpers shared by the parsers for each tool.
 
 use std::borrow::Cow;
 
@@ -23,44 +23,44 @@ pub(super) struct Report {
     pub level: Option<String>,
     /// The consistency level of writes, if it is printed separately.
     pub write_level: Option<String>,
-    /// The line that gives the load.
+    /// The number of the line that reports the load.
     pub load: Option<u32>,
-    /// Lines that look as if they had latencies.
+    /// The lines that appear to hold latencies but were not parsed.
     pub unread: Vec<u32>,
-    /// Lines that count failed requests.
+    /// The lines that count failed requests.
     pub errors: Vec<u32>,
     pub notes: Vec<String>,
 }
 
 impl Report {
-    /// Reads a text line by line. `read` gets the number and the words of each.
+    /// Builds a report by calling `parse_line` with the number and the words of each line.
     pub fn of_lines(
         text: &str,
-        mut read: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
+        mut parse_line: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
     ) -> Result<Report, FileErrors> {
         let mut report = Report::default();
         let mut errors = FileErrors::default();
         for (number, line) in lines(text) {
-            read(&mut report, number, &line.split_whitespace().collect::<Vec<_>>())
+            parse_line(&mut report, number, &line.split_whitespace().collect::<Vec<_>>())
                 .unwrap_or_else(|error| errors.add(number, error));
         }
         errors.into_result(report)
     }
 
-    /// Adds the mean, or a quantile such as `99.9` or `median`, whose value has a unit.
+    /// Adds the mean, or a quantile such as `99.9` or `median`, from a value with a unit.
     pub fn timed_quantile(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
         if ["mean", "avg"].contains(&rank) {
             return self.mean(name, duration(value), line);
         }
         let fraction = parse_named_quantile(rank)
             .or_else(|| parse_named_quantile(&format!("p{rank}")))
-            .map(|at| at.to_f64())
-            .filter(|at| *at <= 1.0);
+            .map(|quantile| quantile.to_f64())
+            .filter(|quantile| *quantile <= 1.0);
         let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
         self.quantile(name, QuantileRow { fraction, value: duration(value)?, line }).map(drop)
     }
 
-    /// Adds a mean. The percentiles are enough, so one that cannot be read is only named.
+    /// Sets a mean. An invalid one causes only a notice, since the percentiles are sufficient.
     pub fn mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
         match mean {
             Ok(mean) => self.operation(name)?.mean = Some(mean),
@@ -69,7 +69,7 @@ impl Report {
         Ok(())
     }
 
-    /// Takes the level from a pasted command, in which `option` stands before it. A printed level replaces it later.
+    /// Takes the consistency level from `option` in a pasted command line. A level printed in the report overrides it.
     pub fn level_of_command(&mut self, words: &[&str], option: &str, line: u32) {
         let mut parts = words.iter().flat_map(|word| word.split('='));
         if parts.any(|part| part == option || part.strip_prefix('-') == Some(option)) {
@@ -80,48 +80,48 @@ impl Report {
         }
     }
 
-    /// Warns that a share of the requests may have failed, or been answered.
-    pub fn doubt(&mut self, share: f64, reason: &str) {
-        let percent = (100.0 * share).clamp(0.01, 100.0);
-        for (_, cells) in &mut self.operations {
-            cells.failure_warnings.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
+    /// Warns that up to `fraction` of the requests may have failed.
+    pub fn doubt(&mut self, fraction: f64, reason: &str) {
+        let percent = (100.0 * fraction).clamp(0.01, 100.0);
+        for (_, series) in &mut self.operations {
+            series.failure_warnings.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
         }
     }
 
-    /// Gives all operations the number of their requests, and the share of these that failed.
-    pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
-        for (_, cells) in &mut self.operations {
-            cells.count = count;
-            cells.failure_rate = failed;
+    /// Sets the request count and the failure rate of all operations.
+    pub fn with_requests(mut self, count: Option<u64>, failure_rate: f64) -> Report {
+        for (_, series) in &mut self.operations {
+            series.count = count;
+            series.failure_rate = failure_rate;
         }
         self
     }
 
     pub fn operation(&mut self, name: &str) -> Result<&mut RawSeries, InputError> {
-        let at = self.operations.iter().position(|(known, _)| known == name).unwrap_or(self.operations.len());
-        if at == NAMES_MAX {
+        let index = self.operations.iter().position(|(existing, _)| existing == name).unwrap_or(self.operations.len());
+        if index == NAMES_MAX {
             return Err(InputError::over_limit(NAMES_MAX, "operations"));
-        } else if at == self.operations.len() {
+        } else if index == self.operations.len() {
             self.operations.push((name.into(), RawSeries { level: self.level.clone(), ..RawSeries::default() }));
         }
-        Ok(&mut self.operations[at].1)
+        Ok(&mut self.operations[index].1)
     }
 
-    /// Adds a quantile, which an operation has only once in a run.
+    /// Adds a quantile. Fails if the operation already has it, since a run reports each only once.
     pub fn quantile(&mut self, name: &str, row: QuantileRow) -> Result<&mut RawSeries, InputError> {
         const QUANTILES_MAX: usize = 1_000;
-        let cells = self.operation(name)?;
-        if let Some(earlier) = cells.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
+        let series = self.operation(name)?;
+        if let Some(earlier) = series.quantiles.iter().find(|earlier| earlier.fraction == row.fraction) {
             let reason = format!("line {} already has this percentile of {}", earlier.line, excerpt(name));
             return Err(InputError::new(reason).hint("give each run a file of its own"));
-        } else if cells.quantiles.len() == QUANTILES_MAX {
+        } else if series.quantiles.len() == QUANTILES_MAX {
             return Err(InputError::over_limit(QUANTILES_MAX, "percentiles"));
         }
-        cells.quantiles.push(row);
-        Ok(cells)
+        series.quantiles.push(row);
+        Ok(series)
     }
 
-    /// All notices about the report. The notice about the load is omitted if the label gives a rate.
+    /// Returns all notices about the report. The notice about the load is omitted if the label gives a rate.
     pub fn notes(&self, has_rate: bool) -> Vec<String> {
         let lines: Vec<String> = self.unread.iter().map(u32::to_string).collect();
         let unread = format!(
@@ -147,50 +147,52 @@ impl Report {
     }
 }
 
-/// The lines that are not blank, with their numbers, without colours and the marks of a quotation.
+/// Returns the non-blank lines with their numbers, without colours or quote markers.
 pub(super) fn lines(text: &str) -> impl Iterator<Item = (u32, Cow<'_, str>)> {
     (1..).zip(text.lines().map(undecorated)).filter(|(_, line)| !line.trim().is_empty())
 }
 
-/// A printed number of some unit. Java writes it in the user's locale, with at most one decimal after a comma.
+/// Parses a latency in units of `unit_ns`. Java prints it in the user's locale, with at most one digit after a decimal
+/// comma.
 pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
     const HOUR_NS: f64 = 3.6e12;
-    let digits: String = text.chars().filter(|sign| !sign.is_whitespace() && *sign != '\'').collect();
+    let digits: String = text.chars().filter(|symbol| !symbol.is_whitespace() && *symbol != '\'').collect();
     let has_decimal_comma = digits.rsplit_once(',').is_some_and(|(_, decimals)| decimals.len() == 1);
-    let plain = if has_decimal_comma {
+    let normalized = if has_decimal_comma {
         digits.replace('.', "").replace(',', ".")
     } else if digits.rfind(',') < digits.rfind('.') {
         digits.replace(',', "")
     } else {
         digits
     };
-    let ns =
-        plain.parse::<f64>().ok().map(|number| (number * unit_ns).round()).filter(|ns| (0.0..=HOUR_NS).contains(ns));
+    let ns = normalized
+        .parse::<f64>()
+        .ok()
+        .map(|number| (number * unit_ns).round())
+        .filter(|ns| (0.0..=HOUR_NS).contains(ns));
     ns.map(|ns| Span(ns as u64))
         .ok_or_else(|| InputError::new("not a latency").got(excerpt(text)).allowed("one number, at most an hour"))
 }
 
-/// A printed number with its unit.
+/// Parses a duration with a unit.
 pub(super) fn duration(text: &str) -> Result<Span, InputError> {
     let ns = Dimension::Time
         .parse(text, ParseContext::default())
-        .map_err(|refusal| Dimension::Time.to_input_error(&refusal, text))?;
+        .map_err(|error| Dimension::Time.to_input_error(&error, text))?;
     let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
     ns.map(Span).ok_or_else(|| InputError::new("too large").got(excerpt(text)))
 }
 
-/// A printed count.
 pub(super) fn count(text: &str) -> Result<u64, InputError> {
     quantity::parse_count(text, DecimalMark::Point)
-        .map_err(|refusal| refusal.to_input_error(text, "count", "a whole number"))
+        .map_err(|error| error.to_input_error(text, "count", "a whole number"))
 }
 
-/// The share of failures among all requests.
 pub(super) fn share_of_failures(succeeded: u64, failed: u64) -> f64 {
     failed as f64 / succeeded.saturating_add(failed).max(1) as f64
 }
 
-/// A printed percentage, as a share.
+/// Parses a percentage as a fraction.
 pub(super) fn share(text: &str) -> Result<f64, InputError> {
     parse_quantile(text, ParseContext::default(), true)
 }

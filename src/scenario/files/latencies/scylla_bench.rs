@@ -1,4 +1,4 @@
-//! The results of scylla-bench: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
+//! Parses scylla-bench output: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
 use super::keywords::{normalize_level, parse_op_kind};
 use super::report::{Report, count, share_of_failures};
@@ -7,9 +7,10 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 use crate::workload::OpKind;
 
-/// `None` if the text is not of scylla-bench. Sections get the names that they have in its histogram logs.
+/// Parses a report, or returns `None` if the text is not from scylla-bench. Sections are named as in its histogram
+/// logs.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
-    if !contains(text, "99.9th:") || !["Time (avg):", "latency :"].iter().any(|sign| contains(text, sign)) {
+    if !contains(text, "99.9th:") || !["Time (avg):", "latency :"].iter().any(|marker| contains(text, marker)) {
         return Ok(None);
     }
     let mut section = None::<String>;
@@ -46,17 +47,17 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         Ok(())
     })?;
-    for (name, cells) in &mut report.operations {
-        cells.kind = operation(name).or(mode);
+    for (name, series) in &mut report.operations {
+        series.kind = operation(name).or(mode);
         // A mixed run counts its reads and writes together.
-        cells.count = if operation(name).is_none() { succeeded } else { None };
-        cells.max_count = succeeded;
-        cells.failure_rate = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
+        series.count = if operation(name).is_none() { succeeded } else { None };
+        series.max_count = succeeded;
+        series.failure_rate = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
     }
     Ok(Some(report))
 }
 
-/// The operation of a section of a mixed run, such as `co-fixed-read`.
+/// Returns the operation that a section of a mixed run measures, given a name such as `co-fixed-read`.
 pub(super) fn operation(name: &str) -> Option<OpKind> {
     parse_op_kind(name.strip_prefix("raw-").or(name.strip_prefix("co-fixed-"))?)
 }

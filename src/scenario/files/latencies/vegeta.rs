@@ -1,33 +1,33 @@
-//! The text report of vegeta: `Latencies [mean, 50, 99] 8ms, 7.1ms, 18.4ms`. Its percentiles include failed requests.
+//! Parses a vegeta text report: `Latencies [mean, 50, 99] 8ms, 7.1ms, 18.4ms`. Its percentiles include failed requests.
 
 use super::report::{Report, count, share};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
 
-/// `None` if the text is not vegeta's.
+/// Parses a report, or returns `None` if the text is not from vegeta.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Latencies") || !contains(text, "mean, 50") {
         return Ok(None);
     }
-    let mut all = None;
-    let mut failed = 0.0;
-    let mut absent = 0;
+    let mut total = None;
+    let mut failure_rate = 0.0;
+    let mut not_found = 0;
     let mut report = Report::of_lines(text, |report, line, words| {
         if let ["Status", "Codes", codes @ ..] = words
             && let Some(number) = codes.iter().find_map(|code| code.strip_prefix("404:"))
         {
-            absent = count(number)?;
+            not_found = count(number)?;
             report.notes.push(format!("the responses 404 in line {line} count as answers"));
         }
         let rest = words[1..].concat();
         let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
         let [names, values] = [names, values].map(|list| list.split(',').collect::<Vec<_>>());
         match words[0] {
-            "Requests" => (all, report.load) = (Some(count(values[0])?), Some(line)),
+            "Requests" => (total, report.load) = (Some(count(values[0])?), Some(line)),
             "Success" => {
-                failed = 1.0 - share(values[0])?;
-                if failed > 0.0 {
+                failure_rate = 1.0 - share(values[0])?;
+                if failure_rate > 0.0 {
                     report.errors.push(line);
                 }
             }
@@ -41,14 +41,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         Ok(())
     })?;
-    if let Some(all @ 1..) = all
-        && absent > 0
+    if let Some(total @ 1..) = total
+        && not_found > 0
     {
-        // The ratio has four decimals.
-        failed = (failed - absent as f64 / all as f64 - 0.000_05).max(0.0);
-        if failed == 0.0 {
+        // The success ratio is rounded to four decimal places.
+        failure_rate = (failure_rate - not_found as f64 / total as f64 - 0.000_05).max(0.0);
+        if failure_rate == 0.0 {
             report.errors.clear();
         }
     }
-    Ok(Some(report.with_requests(all, failed)))
+    Ok(Some(report.with_requests(total, failure_rate)))
 }

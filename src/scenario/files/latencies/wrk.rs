@@ -1,4 +1,4 @@
-//! The reports of wrk and wrk2: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
+//! Parses wrk and wrk2 reports: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
 
 use super::USABLE;
 use super::report::{Report, count};
@@ -8,24 +8,24 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Dimension, ParseContext};
 use crate::scenario::text::contains;
 
-/// The shortest timeout that wrk2 takes.
+/// The shortest timeout that wrk2 accepts.
 const TIMEOUT_MIN_NS: f64 = 1e9;
 
-/// `None` if the text is of neither.
+/// Parses a report, or returns `None` if the text is not from wrk or wrk2.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Thread Stats") && !contains(text, "Latency Distribution (HdrHistogram") {
         return Ok(None);
     }
     let mut section = None;
-    let mut all = None;
-    let mut refused = 0;
-    let mut broken = 0_u64;
+    let mut total = None;
+    let mut error_responses = 0;
+    let mut socket_errors = 0_u64;
     let mut connections = None;
     let mut mean = None;
     let mut slowest = None;
     let mut duration = None;
     let is_wrk2 = contains(text, "HdrHistogram");
-    let mut idle = 0;
+    let mut timeouts_or_idle = 0;
     let report = Report::of_lines(text, |report, line, words| {
         match (words, section.take()) {
             (["Latency", "Distribution", title @ ..], _) => {
@@ -39,23 +39,23 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             ([_, "threads", "and", number, "connections"], _) => connections = Some(count(number)? as f64),
             (["Latency", average, _, max, _], _) => (mean, slowest) = (nanoseconds(average), nanoseconds(max)),
             ([requests, "requests", "in", time, ..], _) => {
-                all = Some(count(requests)?);
+                total = Some(count(requests)?);
                 duration = nanoseconds(time.trim_end_matches(','));
             }
             (["Non-2xx", .., responses], _) => {
-                refused = count(responses)?;
+                error_responses = count(responses)?;
             }
             (["Socket", "errors:", errors @ ..], _) => {
                 for pair in errors.chunks_exact(2) {
                     let number = count(pair[1].trim_end_matches(','))?;
                     match pair[0] {
                         "timeout" if is_wrk2 => {
-                            idle = number;
+                            timeouts_or_idle = number;
                             continue;
                         }
-                        // A connection that was never made has had no request.
+                        // A connection that was never established carried no request.
                         "connect" => {}
-                        _ => broken = broken.saturating_add(number),
+                        _ => socket_errors = socket_errors.saturating_add(number),
                     }
                     if number > 0 {
                         report.errors.push(line);
@@ -70,37 +70,39 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if report.operations.is_empty() {
         return Err(InputError::new("this report of wrk has no percentiles").hint("run it with --latency").into());
     }
-    let share = |number: u64| all.map_or(0.0, |all| number as f64 / all.max(1) as f64).min(1.0);
-    let mut report = report.with_requests(all, share(broken));
-    if refused > 0 {
-        report.doubt(share(refused), "wrk does not tell errors from the status 404, and times both");
+    let fraction = |number: u64| total.map_or(0.0, |total| number as f64 / total.max(1) as f64).min(1.0);
+    let mut report = report.with_requests(total, fraction(socket_errors));
+    if error_responses > 0 {
+        report.doubt(fraction(error_responses), "wrk does not tell errors from the status 404, and times both");
     }
-    if idle > 0 {
-        report.doubt(share(idle), "wrk2 does not tell timeouts from idle connections");
+    if timeouts_or_idle > 0 {
+        report.doubt(fraction(timeouts_or_idle), "wrk2 does not tell timeouts from idle connections");
     }
 
-    let time_of_connections = connections.zip(duration).map(|(connections, duration)| connections * duration);
-    let timed_out = if slowest < Some(TIMEOUT_MIN_NS) { 0 } else { idle };
-    let suspects = refused.saturating_add(timed_out);
-    for (name, cells) in &mut report.operations {
-        // Both tools also count the requests that a slow one has held up. If those reach a percentile, the highest
-        // percentile is nearly the length of their stall.
-        let stall = cells.quantiles.iter().filter(|row| USABLE.contains(&row.fraction)).map(|row| row.value.0).max();
-        let held_up = time_of_connections.map_or(0.0, |time| suspects as f64 * stall.unwrap_or(0) as f64 / time);
-        cells.possible_failure_rate = held_up.max(share(suspects)).min(1.0);
+    let connection_time = connections.zip(duration).map(|(connections, duration)| connections * duration);
+    let timed_out = if slowest < Some(TIMEOUT_MIN_NS) { 0 } else { timeouts_or_idle };
+    let possible_failures = error_responses.saturating_add(timed_out);
+    for (name, series) in &mut report.operations {
+        // Both tools also count the requests delayed by a slow one. If those reach a percentile, the highest percentile
+        // is
+        // nearly the length of their stall.
+        let stall = series.quantiles.iter().filter(|row| USABLE.contains(&row.fraction)).map(|row| row.value.0).max();
+        let delayed = connection_time.map_or(0.0, |time| possible_failures as f64 * stall.unwrap_or(0) as f64 / time);
+        series.possible_failure_rate = delayed.max(fraction(possible_failures)).min(1.0);
         if name == "recorded" {
-            cells.mean = mean.map(|ns| Span(ns as u64));
+            series.mean = mean.map(|ns| Span(ns as u64));
         }
-        // By Little's law, the requests that wrk has sent cannot take more time than its connections had. Those of wrk2
-        // can, since it times each from when it was due.
-        if let (Some(mean), Some(all), Some(time)) = (mean, all, time_of_connections) {
-            cells.has_synthetic_samples = !is_wrk2 && mean * all as f64 > 1.05 * time;
+        // By Little's law, the requests that wrk sent cannot take more time in total than its connections had. With
+        // wrk2
+        // they can, since it times each request from its intended start.
+        if let (Some(mean), Some(total), Some(time)) = (mean, total, connection_time) {
+            series.has_synthetic_samples = !is_wrk2 && mean * total as f64 > 1.05 * time;
         }
     }
     Ok(Some(report))
 }
 
-/// In wrk, `m` is a minute.
+/// Expands the unit `m`, which means minutes in wrk, to `min`.
 fn with_minutes(time: &str) -> String {
     time.strip_suffix('m').map_or(time.into(), |minutes| format!("{minutes}min"))
 }

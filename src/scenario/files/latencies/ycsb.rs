@@ -1,4 +1,5 @@
-//! The output of YCSB: its summary, `[READ], 99thPercentileLatency(us), 2500`, and its raw data, `READ,1700000000000,1439`.
+//! Parses YCSB output: the summary (`[READ], 99thPercentileLatency(us), 2500`) and raw data
+//! (`READ,1700000000000,1439`).
 
 mod not_found;
 
@@ -17,12 +18,12 @@ use crate::workload::OpKind;
 
 const RAW: &str = " latency raw data:";
 
-/// The beginnings of metrics that a fit has no use for, in lower case. Those with a digit first are buckets.
+/// The lowercase prefixes of metrics that `fit` does not need. Numeric metrics are buckets, and are ignored too.
 const UNUSED: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
 const SUCCESSES: [&str; 3] = ["ok", "0", "batched_ok"];
 
-/// The status of a request for an absent key, which is an answer.
+/// The status of a request for a missing key, which counts as a valid response.
 const NOT_FOUND: &str = "not_found";
 
 /// The width of the buckets of `measurementtype=histogram`.
@@ -56,68 +57,73 @@ impl Returns {
     }
 }
 
-/// `None` if the text is not YCSB's. `tag` is the operation that the user has selected.
+/// Parses a report, or returns `None` if the text is not from YCSB. `tag` is the operation selected by the user.
 pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
-    let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| contains(lower, sign)) && text.contains(']');
+    let is_summary =
+        ["percentilelatency(", "[overall]"].iter().any(|marker| contains(lower, marker)) && text.contains(']');
     if !is_summary && !contains(lower, RAW) {
         return Ok(None);
     }
     let mut report = Report::default();
     let mut errors = FileErrors::default();
-    let mut raw = None::<String>;
-    let mut fastest = BTreeMap::new();
+    let mut raw_section = None::<String>;
+    let mut min_latency = BTreeMap::new();
     let mut returns = BTreeMap::<String, Returns>::new();
     let [read_level, write_level] =
         ["readconsistencylevel=", "writeconsistencylevel="].map(|name| property(lower, name));
     for (number, line) in lines(text) {
-        let separator = ['\t', ';', '|'].into_iter().find(|sign| line.trim().contains(*sign)).unwrap_or(',');
+        let separator = ['\t', ';', '|'].into_iter().find(|symbol| line.trim().contains(*symbol)).unwrap_or(',');
         let cells = line.split(separator).map(|cell| cell.trim().trim_matches('"').trim());
         let cells: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
         let Some(first) = cells.first() else { continue };
-        let done = if let Some(end) = first.to_ascii_lowercase().find(RAW) {
-            raw = Some(first[..end].trim_start_matches(['#', ' ']).into());
+        let result = if let Some(end) = first.to_ascii_lowercase().find(RAW) {
+            raw_section = Some(first[..end].trim_start_matches(['#', ' ']).into());
             Ok(())
         } else if let Some(name) = first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
             && cells.len() > 1
         {
             returns.entry(name.to_string()).or_default().add(&cells[1..]);
-            metric(&mut report, &mut fastest, name, &cells[1..], number)
-        } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || ycsb_operation(first).is_some())
+            metric(&mut report, &mut min_latency, name, &cells[1..], number)
+        } else if raw_section.is_some()
+            && cells.len() > 1
+            && (raw_section.as_deref() == Some(first) || ycsb_operation(first).is_some())
         {
-            let name = raw.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
+            let name = raw_section.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
             match cells[1..] {
-                [_, value] => {
-                    latency(value, 1e3).and_then(|value| report.operation(name).map(|cells| cells.samples.push(value)))
-                }
+                [_, value] => latency(value, 1e3)
+                    .and_then(|value| report.operation(name).map(|series| series.samples.push(value))),
                 _ => Err(InputError::new("a row of raw data needs an operation, a time and a latency")),
             }
         } else {
-            if raw.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ") {
+            if raw_section.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ") {
                 report.unread.push(number);
             }
             Ok(())
         };
-        done.unwrap_or_else(|error| errors.add(number, error));
+        result.unwrap_or_else(|error| errors.add(number, error));
     }
-    not_found::count_as_answers(&mut report, &returns, &mut fastest, tag);
+    not_found::count_as_answers(&mut report, &returns, &mut min_latency, tag);
     add_failures(&mut report, &returns);
     // YCSB also times the closing of its connections.
     report
         .operations
-        .retain(|(name, cells)| !name.ends_with("CLEANUP") && cells.samples.len() + cells.quantiles.len() > 0);
-    for (name, cells) in &mut report.operations {
-        cells.kind = ycsb_operation(name);
-        // A series has one level for all requests unless it has another for writes, and YCSB's default differs by release.
-        cells.level = if cells.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
+        .retain(|(name, series)| !name.ends_with("CLEANUP") && series.samples.len() + series.quantiles.len() > 0);
+    for (name, series) in &mut report.operations {
+        series.kind = ycsb_operation(name);
+        // Unless writes have their own level, a series' level applies to all requests. YCSB's default varies by
+        // release.
+        series.level =
+            if series.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
     }
     report.write_level = write_level;
     add_failures_of_parts(&mut report);
     // Only YCSB's histogram mode prints a variance. Old releases had no other mode, and printed milliseconds.
-    let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
-    let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
-    if are_whole && ["latencyvariance", "percentilelatency(ms)"].iter().any(|sign| contains(lower, sign)) {
-        for (name, cells) in &mut report.operations {
-            centre_in_buckets(cells, fastest.get(name).copied());
+    let percentiles =
+        report.operations.iter().flat_map(|(_, series)| &series.quantiles).filter(|row| row.fraction < 1.0);
+    let are_whole_millis = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
+    if are_whole_millis && ["latencyvariance", "percentilelatency(ms)"].iter().any(|marker| contains(lower, marker)) {
+        for (name, series) in &mut report.operations {
+            centre_in_buckets(series, min_latency.get(name).copied());
         }
         let note = "its percentiles are the lower edges of buckets of 1 ms, whose middles are taken; \
                     `measurementtype=hdrhistogram` gives exact ones";
@@ -126,60 +132,61 @@ pub(super) fn read(text: &str, lower: &str, tag: Option<&str>) -> Result<Option<
     errors.into_result(Some(report))
 }
 
-/// Gives each operation its failures: by its returns, or else by the operation under which YCSB has timed them.
+/// Sets the failures of each operation from its `Return=` counts, or else from the separate operation under which YCSB
+/// timed them.
 fn add_failures(report: &mut Report, returns: &BTreeMap<String, Returns>) {
-    let timed = report.operations.iter().filter_map(|(name, cells)| {
-        Some((strip_failure_suffix(name)?.to_string(), (cells.count.unwrap_or(0), cells.samples.clone())))
+    let timed_failures = report.operations.iter().filter_map(|(name, series)| {
+        Some((strip_failure_suffix(name)?.to_string(), (series.count.unwrap_or(0), series.samples.clone())))
     });
-    let mut timed = BTreeMap::from_iter(timed);
-    for (name, cells) in &mut report.operations {
-        cells.omits_failures |= timed.contains_key(name);
-        let (count, samples) = timed.remove(name).unwrap_or_default();
+    let mut timed_failures = BTreeMap::from_iter(timed_failures);
+    for (name, series) in &mut report.operations {
+        series.omits_failures |= timed_failures.contains_key(name);
+        let (count, samples) = timed_failures.remove(name).unwrap_or_default();
         match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != Returns::default()) {
-            _ if !samples.is_empty() => cells.failed_samples = samples,
-            Some(returns) => cells.failure_rate = returns.failure_rate(),
-            None => cells.failure_rate = cells.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
+            _ if !samples.is_empty() => series.failed_samples = samples,
+            Some(returns) => series.failure_rate = returns.failure_rate(),
+            None => series.failure_rate = series.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
         }
     }
 }
 
-/// A read-modify-write is timed as a success even if its read or its write has failed.
+/// Adds read and write failures to read-modify-writes, which YCSB times as successes even if either part failed.
 pub(super) fn add_failures_of_parts(report: &mut Report) {
-    let mut failed = 0.0;
-    for (name, cells) in &report.operations {
+    let mut failure_rate = 0.0;
+    for (name, series) in &report.operations {
         if ["READ", "UPDATE"].contains(&name.as_str()) {
-            let of_samples = share_of_failures(cells.samples.len() as u64, cells.failed_samples.len() as u64);
-            failed += cells.failure_rate.max(of_samples);
+            let sampled_rate = share_of_failures(series.samples.len() as u64, series.failed_samples.len() as u64);
+            failure_rate += series.failure_rate.max(sampled_rate);
         }
     }
-    for (_, cells) in report.operations.iter_mut().filter(|(_, cells)| cells.kind == Some(OpKind::Update)) {
-        cells.failure_rate = cells.failure_rate.max(failed).min(1.0);
-        cells.omits_failures = false;
+    for (_, series) in report.operations.iter_mut().filter(|(_, series)| series.kind == Some(OpKind::Update)) {
+        series.failure_rate = series.failure_rate.max(failure_rate).min(1.0);
+        series.omits_failures = false;
     }
 }
 
-/// The level that a property such as `cassandra.readconsistencylevel` has in a printed or pasted command. The last one
-/// counts.
+/// Parses the level of a property such as `cassandra.readconsistencylevel` in a printed or pasted command. The last
+/// occurrence wins.
 fn property(lower: &str, name: &str) -> Option<String> {
     let is_command = |line: &&str| line.contains("command line:") || line.contains("-p ");
     let (_, value) = lower.lines().rev().filter(is_command).find_map(|line| line.rsplit_once(name))?;
     normalize_level(value.split_whitespace().next()?.trim_matches(['"', '\'']))
 }
 
-/// Moves each percentile to the middle of that part of its bucket which lies between the fastest and the slowest request.
-pub(super) fn centre_in_buckets(cells: &mut RawSeries, fastest: Option<Span>) {
-    let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
-    for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
+/// Moves each percentile to the middle of its bucket, after clipping the bucket to the minimum and maximum latency.
+pub(super) fn centre_in_buckets(series: &mut RawSeries, min_latency: Option<Span>) {
+    let max_latency = series.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
+    for row in series.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
         let (low, high) = (row.value, row.value + BUCKET);
-        let within = |edge: Option<Span>, default: Span| edge.map_or(default, |edge| edge.clamp(low, high)).0;
-        row.value = Span(u64::midpoint(within(fastest, low), within(slowest, high)));
+        let clip = |edge: Option<Span>, default: Span| edge.map_or(default, |edge| edge.clamp(low, high)).0;
+        row.value = Span(u64::midpoint(clip(min_latency, low), clip(max_latency, high)));
     }
-    cells.resolution = Resolution::Step(BUCKET);
+    series.resolution = Resolution::Step(BUCKET);
 }
 
 fn metric(
     report: &mut Report,
-    fastest: &mut BTreeMap<String, Span>,
+    min_latency: &mut BTreeMap<String, Span>,
     name: &str,
     cells: &[&str],
     line: u32,
@@ -197,20 +204,21 @@ fn metric(
     if metric.starts_with("throughput") {
         report.load = Some(line);
     } else if word == "average" {
-        // It is not a number if there were no operations.
+        // The average is NaN if there were no operations.
         if value() != Ok("NaN") {
             report.mean(name, value().and_then(|value| latency(value, unit_ns)), line)?;
         }
     } else if metric.starts_with("min") {
         // If there were no operations, the value is not a latency and is ignored.
-        fastest.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
+        min_latency.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
     } else if metric.strip_prefix("return=").is_some_and(|status| !SUCCESSES.contains(&status) && status != NOT_FOUND) {
         report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {
         report.operation(name)?.count = Some(count(value()?).map_err(|error| error.field(cells[0]))?);
-    } else if let Some(fraction) =
-        parse_named_quantile(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)
+    } else if let Some(fraction) = parse_named_quantile(percent.as_deref().unwrap_or(word))
+        .map(|quantile| quantile.to_f64())
+        .filter(|quantile| *quantile <= 1.0)
     {
         let value = latency(value()?, unit_ns).map_err(|error| error.field(cells[0]))?;
         report.quantile(name, QuantileRow { fraction, value, line })?.resolution =

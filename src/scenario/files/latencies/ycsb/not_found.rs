@@ -1,5 +1,5 @@
-//! Requests for absent keys. They are answered, but YCSB times them with the failures, as `READ-FAILED`, or as
-//! `READ-NOT_FOUND` if it reports each error separately.
+//! Handles requests for missing keys. They get a valid response, but YCSB times them with the failures, as
+//! `READ-FAILED`, or as `READ-NOT_FOUND` if it reports each error separately.
 
 use std::collections::BTreeMap;
 
@@ -8,46 +8,46 @@ use crate::kernel::time::Span;
 use crate::scenario::files::latencies::columns::RawSeries;
 use crate::scenario::files::latencies::report::Report;
 
-/// Moves the timings of requests for absent keys to their operations, except for one that the user's `tag` selects.
+/// Merges the timings of requests for missing keys into their operations, except for a series that `tag` selects.
 pub(super) fn count_as_answers(
     report: &mut Report,
     returns: &BTreeMap<String, Returns>,
-    fastest: &mut BTreeMap<String, Span>,
+    min_latency: &mut BTreeMap<String, Span>,
     tag: Option<&str>,
 ) {
     let names: Vec<_> = report.operations.iter().map(|(name, _)| name.clone()).collect();
     for name in names.iter().filter(|name| Some(name.as_str()) != tag) {
         let Some((operation, status)) = name.rsplit_once('-') else { continue };
         let returns = returns.get(operation.trim_start_matches("Intended-")).copied().unwrap_or_default();
-        let Some(index) = report.operations.iter().position(|(known, _)| known == name) else { continue };
-        let has_absent_keys = returns.not_found > 0 && !names.contains(&format!("{operation}-NOT_FOUND"));
+        let Some(index) = report.operations.iter().position(|(existing, _)| existing == name) else { continue };
+        let has_missing_keys = returns.not_found > 0 && !names.contains(&format!("{operation}-NOT_FOUND"));
         match status {
             "NOT_FOUND" => {}
-            "FAILED" if has_absent_keys && returns.failed == 0 => {}
-            "FAILED" if has_absent_keys => {
-                let answers = take_all_but_slowest(&mut report.operations[index].1.samples, returns.failed);
-                if let Some((_, found)) = report.operations.iter_mut().find(|(known, _)| known == operation) {
-                    found.samples.extend(answers);
+            "FAILED" if has_missing_keys && returns.failed == 0 => {}
+            "FAILED" if has_missing_keys => {
+                let responses = take_all_but_slowest(&mut report.operations[index].1.samples, returns.failed);
+                if let Some((_, found)) = report.operations.iter_mut().find(|(existing, _)| existing == operation) {
+                    found.samples.extend(responses);
                 }
                 continue;
             }
             _ => continue,
         }
 
-        let (_, absent) = report.operations.remove(index);
+        let (_, not_found) = report.operations.remove(index);
         let found = report.operation(operation).expect("removing an operation has made room for one");
-        if absent.quantiles.is_empty() || !absent.samples.is_empty() {
-            found.samples.extend(absent.samples);
+        if not_found.quantiles.is_empty() || !not_found.samples.is_empty() {
+            found.samples.extend(not_found.samples);
             continue;
         }
 
-        // Percentiles cannot be pooled, so those of the larger group stand for the operation.
-        let has_fewer_found = found.quantiles.is_empty() || found.count < absent.count;
+        // Percentiles cannot be pooled, so those of the larger group represent the operation.
+        let has_fewer_found = found.quantiles.is_empty() || found.count < not_found.count;
         let note = if has_fewer_found && tag.is_none() {
-            *found = RawSeries { omits_failures: true, ..absent };
-            match fastest.remove(name) {
-                Some(latency) => fastest.insert(operation.into(), latency),
-                None => fastest.remove(operation),
+            *found = RawSeries { omits_failures: true, ..not_found };
+            match min_latency.remove(name) {
+                Some(latency) => min_latency.insert(operation.into(), latency),
+                None => min_latency.remove(operation),
             };
             format!(
                 "most {operation} requests found no key, so the latencies of {name} are used; `tag:{operation}=FILE` takes the others"
@@ -66,6 +66,6 @@ pub(super) fn count_as_answers(
 /// slowest are assumed to have.
 fn take_all_but_slowest(samples: &mut Vec<Span>, failures: u64) -> Vec<Span> {
     samples.sort_unstable();
-    let answers = samples.len().saturating_sub(failures as usize);
-    samples.drain(..answers).collect()
+    let responses = samples.len().saturating_sub(failures as usize);
+    samples.drain(..responses).collect()
 }

@@ -1,11 +1,11 @@
-//! A valid example of any value, made from the declarations: its default, or else its required fields.
+//! Generates a valid example for any value from the schema: its default, or else its required fields.
 
 use serde_json::{Value as Json, json};
 
 use crate::scenario::json::{Node, Origin, Value};
 use crate::scenario::shapes::Shapes;
 
-/// Examples of the types that have no fields, and of those whose required fields alone would be of no use.
+/// Examples for types that have no fields, or whose required fields alone would not be useful.
 const OF_TYPES: &[(&str, &str)] = &[
     ("DistSpecOfDuration", r#"{ "lognormal": { "median": "1ms", "p99": "5ms" } }"#),
     ("Duration", r#""5s""#),
@@ -29,40 +29,40 @@ const OF_TYPES: &[(&str, &str)] = &[
     ("Chaos", "{}"),
 ];
 
-/// An example of the value of the field `name`.
-pub(super) fn of(shapes: &Shapes<'_>, name: &str) -> Node {
-    Node::from_json(&example(shapes, name), &Origin::Nowhere)
+/// Returns an example value for the field `name`.
+pub(super) fn of(cursor: &Shapes<'_>, name: &str) -> Node {
+    Node::from_json(&example(cursor, name), &Origin::Nowhere)
 }
 
-/// The field to add to an object that lacks `name` or all of its group, and an example of its value.
+/// Returns the field to add to an object that lacks `name` or all of its alternatives, with an example value.
 pub(super) fn of_missing<'a>(object: &Shapes<'_>, name: &'a str) -> (&'a str, Node) {
     let text = |text: &str| Node::new(Value::Text(text.into()), Origin::Nowhere);
     match name {
         "arrival" => ("rate", text("100/s")),
         "get" => ("crash", text("n1")),
-        // The usual example of a delay is a millisecond, which would make any cluster look durable.
+        // The usual example delay is a millisecond, which would make any cluster look durable.
         "replaced_after" | "back_after" => (name, text("4h")),
         _ => (name, of(&object.field(name), name)),
     }
 }
 
-/// Gives an object examples of the fields that it requires and lacks.
-pub(super) fn complete(object: &mut Node, shapes: &Shapes<'_>) {
-    if !shapes.is_choice() {
-        for group in required(shapes) {
-            if group.iter().all(|name| object.given(name).is_none()) && !(shapes.is("ClientGroup") && group == ["name"])
+/// Adds an example for each required field that `object` lacks.
+pub(super) fn complete(object: &mut Node, cursor: &Shapes<'_>) {
+    if !cursor.is_choice() {
+        for group in required(cursor) {
+            if group.iter().all(|name| object.given(name).is_none()) && !(cursor.is("ClientGroup") && group == ["name"])
             {
-                let (name, value) = of_missing(shapes, group[0]);
+                let (name, value) = of_missing(cursor, group[0]);
                 object.set_if_absent(name, value);
             }
         }
     }
-    if shapes.is("Slow") && ["storage", "network"].iter().all(|factor| object.given(factor).is_none()) {
+    if cursor.is("Slow") && ["storage", "network"].iter().all(|factor| object.given(factor).is_none()) {
         object.set_if_absent("network", Node::new(Value::Number("10".into()), Origin::Nowhere));
     }
 }
 
-/// Whether an example would switch on what the user's `false` switches off, or the other way round.
+/// Returns whether `example` would enable what the user's `false` disables, or vice versa.
 pub(super) fn reverses(example: &Node, written: &Node) -> bool {
     written.value == Value::Bool(matches!(example.as_text(), Some("off" | "never")))
 }
@@ -71,7 +71,7 @@ pub(super) fn is_example(node: &Node) -> bool {
     node.origin == Origin::Nowhere
 }
 
-/// Whether a tree has a value that the user has not written.
+/// Returns whether a tree contains any example, that is, a value that the user did not write.
 pub(super) fn occur_in(node: &Node) -> bool {
     is_example(node)
         || match &node.value {
@@ -81,45 +81,45 @@ pub(super) fn occur_in(node: &Node) -> bool {
         }
 }
 
-/// The groups of fields of which an object needs one each.
-fn required<'a>(shapes: &Shapes<'a>) -> impl Iterator<Item = Vec<&'a str>> {
-    let list = |keyword| shapes.with(keyword).next().and_then(Json::as_array).into_iter().flatten();
+/// Returns the groups of alternative fields. An object needs one field from each group.
+fn required<'a>(cursor: &Shapes<'a>) -> impl Iterator<Item = Vec<&'a str>> {
+    let list = |keyword| cursor.with(keyword).next().and_then(Json::as_array).into_iter().flatten();
     let groups = list("allOf")
         .filter_map(|group| group["oneOf"].as_array()?.iter().map(|case| case["required"][0].as_str()).collect());
     list("required").filter_map(|name| Some(vec![name.as_str()?])).chain(groups)
 }
 
-fn example(shapes: &Shapes<'_>, name: &str) -> Json {
-    let is_telling = |value: &&Json| ![json!({}), json!([]), json!("")].contains(value);
-    if let Some(value) = shapes
+fn example(cursor: &Shapes<'_>, name: &str) -> Json {
+    let is_nonempty = |value: &&Json| ![json!({}), json!([]), json!("")].contains(value);
+    if let Some(value) = cursor
         .with("default")
-        .find(is_telling)
+        .find(is_nonempty)
         .cloned()
-        .or_else(|| example_of_type(shapes))
-        .or_else(|| first_word(shapes))
+        .or_else(|| example_of_type(cursor))
+        .or_else(|| first_word(cursor))
     {
         return value;
     }
-    match (shapes.with("type").next().and_then(|kind| kind.as_str().or(kind[0].as_str())), name) {
-        (Some("object"), "percentiles") if shapes.field("p50").is("Size") => json!({ "p50": "1kB", "p99": "20kB" }),
+    match (cursor.with("type").next().and_then(|kind| kind.as_str().or(kind[0].as_str())), name) {
+        (Some("object"), "percentiles") if cursor.field("p50").is("Size") => json!({ "p50": "1kB", "p99": "20kB" }),
         (Some("object"), "percentiles") => json!({ "p50": "1ms", "p99": "5ms" }),
         (Some("object"), _) => {
-            let mut names: Vec<_> = required(shapes).map(|group| group[0]).collect();
+            let mut names: Vec<_> = required(cursor).map(|group| group[0]).collect();
             if names.is_empty() {
-                let free = if shapes.with("additionalProperties").any(Json::is_object) {
+                let arbitrary_key = if cursor.with("additionalProperties").any(Json::is_object) {
                     Some(if name.contains("leg") { "write_request" } else { "a" })
                 } else {
                     None
                 };
-                names.extend(shapes.fields().map(|(field, _)| field.as_str()).next().or(free));
+                names.extend(cursor.fields().map(|(field, _)| field.as_str()).next().or(arbitrary_key));
             }
-            names.into_iter().map(|field| (field, example(&shapes.field(field), field))).collect()
+            names.into_iter().map(|field| (field, example(&cursor.field(field), field))).collect()
         }
         (Some("array"), "between") => json!(["n1", "n2"]),
-        (Some("array"), "points") if !shapes.item(0).is("Point") => {
-            json!([0, 1].map(|at| json!([at, example(&shapes.item(0).item(1), name)])))
+        (Some("array"), "points") if !cursor.item(0).is("Point") => {
+            json!([0, 1].map(|fraction| json!([fraction, example(&cursor.item(0).item(1), name)])))
         }
-        (Some("array"), _) => json!([example(&shapes.item(0), name)]),
+        (Some("array"), _) => json!([example(&cursor.item(0), name)]),
         (Some("boolean"), _) => json!(true),
         (Some("integer"), "count") => json!(1000),
         (Some("integer"), _) => json!(3),
@@ -133,13 +133,13 @@ fn example(shapes: &Shapes<'_>, name: &str) -> Json {
     }
 }
 
-fn example_of_type(shapes: &Shapes<'_>) -> Option<Json> {
-    let (_, text) = OF_TYPES.iter().find(|(name, _)| shapes.is(name))?;
+fn example_of_type(cursor: &Shapes<'_>) -> Option<Json> {
+    let (_, text) = OF_TYPES.iter().find(|(name, _)| cursor.is(name))?;
     Some(serde_json::from_str(text).expect("an example is JSON"))
 }
 
-fn first_word(shapes: &Shapes<'_>) -> Option<Json> {
-    shapes.with("const").chain(shapes.with("enum").map(|words| &words[0])).next().cloned()
+fn first_word(cursor: &Shapes<'_>) -> Option<Json> {
+    cursor.with("const").chain(cursor.with("enum").map(|words| &words[0])).next().cloned()
 }
 
 #[cfg(test)]
@@ -152,29 +152,30 @@ mod tests {
     #[test]
     fn the_example_of_every_field_decodes() {
         let schema = schema();
-        let (mut seen, mut wrong, mut tried) = (BTreeSet::new(), Vec::new(), 0);
-        let mut open = vec![(Vec::<&str>::new(), Shapes::new(&schema, [&schema]))];
-        while let Some((path, shapes)) = open.pop() {
-            let fields = shapes.fields().map(|(name, _)| name.as_str()).chain(shapes.has_type("array").then_some("#"));
+        let (mut seen, mut failures, mut tried) = (BTreeSet::new(), Vec::new(), 0);
+        let mut stack = vec![(Vec::<&str>::new(), Shapes::new(&schema, [&schema]))];
+        while let Some((path, cursor)) = stack.pop() {
+            let fields = cursor.fields().map(|(name, _)| name.as_str()).chain(cursor.has_type("array").then_some("#"));
             for name in fields {
-                let inner = if name == "#" { shapes.item(0) } else { shapes.field(name) };
+                let inner = if name == "#" { cursor.item(0) } else { cursor.field(name) };
                 let path = [&path[..], &[name]].concat();
                 if inner.all.is_empty() || !seen.insert(std::ptr::from_ref(inner.all[0])) {
                     continue;
                 }
-                let nest = |value, step: &&str| if *step == "#" { json!([value]) } else { json!({ *step: value }) };
+                let nest =
+                    |value, segment: &&str| if *segment == "#" { json!([value]) } else { json!({ *segment: value }) };
                 let json = path.iter().rev().fold(example(&inner, name), nest);
                 let mut tree = Node::from_json(&json, &Origin::Nowhere);
                 spelling::respell(&mut tree, &schema);
-                let inside =
-                    super::super::mistakes_of(&tree).into_iter().filter(|mistake| mistake.steps.len() >= path.len());
+                let nested_errors =
+                    super::super::mistakes_of(&tree).into_iter().filter(|error| error.steps.len() >= path.len());
                 if name != "#" || !inner.types.is_empty() {
-                    wrong.extend(inside.map(|mistake| format!("{json}: {}", mistake.problem.message)));
+                    failures.extend(nested_errors.map(|error| format!("{json}: {}", error.problem.message)));
                 }
                 tried += 1;
-                open.push((path, inner));
+                stack.push((path, inner));
             }
         }
-        assert!(tried > 500 && wrong.is_empty(), "{tried} fields:\n{}", wrong.join("\n"));
+        assert!(tried > 500 && failures.is_empty(), "{tried} fields:\n{}", failures.join("\n"));
     }
 }

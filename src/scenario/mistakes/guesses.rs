@@ -1,7 +1,7 @@
 //! Finds the field and value for an override that guesses at a mechanism, such as `gossip=off` or `merkle_depth=4`.
 //!
-//! A guess is read as the name of a mechanism, followed by the name of one of its fields. Dots, dashes and underscores
-//! are interchangeable. A fix is suggested only if it decodes.
+//! A guess is parsed as the name of a mechanism, followed by the name of one of its fields. Dots, dashes and
+//! underscores are interchangeable. A fix is suggested only if it decodes.
 
 use super::mend::node_at;
 use super::{Mender, mistakes_of, places, reshape};
@@ -13,13 +13,13 @@ use crate::scenario::{command_value, paths};
 struct Mechanism {
     /// The names that users try, separated by spaces.
     names: &'static str,
-    /// The path of the object that has its fields.
+    /// The path of the object that holds its fields, relative to `cluster`.
     path: &'static str,
-    /// The fields that a bare value may be meant for, the likeliest first.
+    /// The fields that a bare value may be intended for, most likely first.
     main_fields: &'static [&'static str],
-    /// The path that switches it, with the values for on and off.
+    /// The path that enables or disables it, with the values for on and off.
     switch: Option<(&'static str, [&'static str; 2])>,
-    /// What users should know when they switch it.
+    /// A caveat to show when users enable or disable it.
     caveat: Option<&'static str>,
 }
 
@@ -97,15 +97,15 @@ const MECHANISMS: &[Mechanism] = &[
 struct Guess {
     path: Vec<String>,
     value: Node,
-    /// How many steps of `path` lead to the value that must be removed.
+    /// The number of segments of `path` that lead to the value that must be removed.
     invalid_depth: usize,
 }
 
 impl Guess {
     /// Returns the override that caused an error, unless the file or several overrides did.
-    fn from_mistake(mistake: &Mistake, tree: &Node) -> Option<Guess> {
+    fn from_mistake(error: &Mistake, tree: &Node) -> Option<Guess> {
         let is_override = |node: &Node| matches!(node.origin, Origin::Command(_) | Origin::Point { .. });
-        let mut path = mistake.steps.clone();
+        let mut path = error.steps.clone();
         let mut value = node_at(tree, &path)?;
         let mut invalid_depth = path.len();
         while let Value::Map(entries) = &value.value {
@@ -135,7 +135,7 @@ fn split_name(name: &str) -> Option<(&'static Mechanism, &str)> {
     matches.into_iter().min_by_key(|(_, field)| field.len())
 }
 
-/// Whether a value means on or off; `None` for any other value.
+/// Returns whether a value means on or off, or `None` for any other value.
 pub(super) fn switch_position(value: &Node) -> Option<bool> {
     if let Value::Bool(is_on) = value.value {
         return Some(is_on);
@@ -148,9 +148,9 @@ pub(super) fn switch_position(value: &Node) -> Option<bool> {
 }
 
 impl Mender<'_> {
-    /// Replaces the override behind an error by the one that it stands for, and returns the error message.
-    pub(super) fn fix_guess(&mut self, mistake: &Mistake) -> Option<String> {
-        let guess = Guess::from_mistake(mistake, &self.tree)?;
+    /// Replaces the override that caused `error` by the intended one, and returns the error message.
+    pub(super) fn fix_guess(&mut self, error: &Mistake) -> Option<String> {
+        let guess = Guess::from_mistake(error, &self.tree)?;
         let (name, value) = reshape::with_unit_of_name(&guess.path.join("_"), &guess.value);
         let (mechanism, field) = split_name(name.trim_start_matches("cluster_"))?;
         if !field.is_empty() && is_field(self.schema, &guess.path.join(".")) {
@@ -158,24 +158,24 @@ impl Mender<'_> {
         }
 
         let advice = match switch_position(&value) {
-            Some(is_on) if field.is_empty() => self.fix_switch(mistake, &guess, mechanism, is_on)?,
+            Some(is_on) if field.is_empty() => self.fix_switch(error, &guess, mechanism, is_on)?,
             _ => {
                 let candidates = self.candidate_paths(mechanism, field);
-                candidates.iter().find_map(|path| self.try_override(mistake, &guess, path, &value))?
+                candidates.iter().find_map(|path| self.try_override(error, &guess, path, &value))?
             }
         };
-        let problem = match mistake.kind {
+        let problem = match error.kind {
             MistakeKind::UnknownField => "unknown field",
-            _ => mistake.problem.message.split("; ").next().unwrap_or_default(),
+            _ => error.problem.message.split("; ").next().unwrap_or_default(),
         };
         Some(format!("{problem}; {advice}"))
     }
 
-    fn fix_switch(&mut self, mistake: &Mistake, guess: &Guess, mechanism: &Mechanism, is_on: bool) -> Option<String> {
+    fn fix_switch(&mut self, error: &Mistake, guess: &Guess, mechanism: &Mechanism, is_on: bool) -> Option<String> {
         let (path, [on, off]) = mechanism.switch?;
         let (wanted, opposite) = if is_on { (on, off) } else { (off, on) };
         let value = command_value(wanted, &guess.value.origin);
-        let mut advice = self.try_override(mistake, guess, &format!("cluster.{path}"), &value)?;
+        let mut advice = self.try_override(error, guess, &format!("cluster.{path}"), &value)?;
         // An axis gets one message for all its values.
         if matches!(guess.value.origin, Origin::Point { .. }) {
             advice += &format!(" or `{opposite}`");
@@ -186,7 +186,7 @@ impl Mender<'_> {
         Some(advice)
     }
 
-    /// The paths that a field of a mechanism may mean, the likeliest first.
+    /// Returns the paths that a field of a mechanism may refer to, most likely first.
     fn candidate_paths(&self, mechanism: &Mechanism, field: &str) -> Vec<String> {
         let object = format!("cluster.{}", mechanism.path);
         if field.is_empty() {
@@ -195,19 +195,19 @@ impl Mender<'_> {
             return candidates;
         }
 
-        let steps: Vec<_> = object.split('.').map(String::from).collect();
+        let segments: Vec<_> = object.split('.').map(String::from).collect();
         let mut candidates = Vec::new();
-        // Prefer the form that the scenario has, since another form would change more than this field.
-        if self.root.at(&steps).is_choice() {
+        // Prefer the scenario's current variant, since another variant would change more than this field.
+        if self.root.at(&segments).is_choice() {
             candidates.push(format!("{object}.*.{field}"));
         }
-        let inner = places::meant(&self.root, &steps, field).into_iter().filter(|place| place.starts_with(&steps));
-        candidates.extend(inner.map(|place| place.join(".")));
+        let inner = places::meant(&self.root, &segments, field).into_iter().filter(|path| path.starts_with(&segments));
+        candidates.extend(inner.map(|path| path.join(".")));
         candidates
     }
 
-    /// Replaces the guess by this override if that adds no error, and returns the advice to do so.
-    fn try_override(&mut self, mistake: &Mistake, guess: &Guess, path: &str, value: &Node) -> Option<String> {
+    /// Replaces the guess by this override if that adds no error, and returns the corresponding advice.
+    fn try_override(&mut self, error: &Mistake, guess: &Guess, path: &str, value: &Node) -> Option<String> {
         if !self.charge_trial() {
             return None;
         }
@@ -215,7 +215,7 @@ impl Mender<'_> {
         super::mend::remove(&mut tree, &guess.path[..guess.invalid_depth])?;
         paths::set(&mut tree, path, value.clone(), self.schema).ok()?;
         let remaining = mistakes_of(&tree);
-        if !remaining.iter().all(|found| self.is_other_known_mistake(found, mistake)) {
+        if !remaining.iter().all(|found| self.is_other_known_mistake(found, error)) {
             return None;
         }
 

@@ -1,6 +1,6 @@
-//! Ideas that other tools have one word for, and that this format says with several fields.
+//! Advice for concepts that other tools express with one word, and that this format expresses with several fields.
 
-/// The words, what they stand for, the object in which to write it, and its fields there.
+/// Each entry has space-separated keywords, a description, the path of the target object, and the fields to write.
 const IDIOMS: [(&str, &str, &str, &str); 14] = [
     ("pr", "reads from a primary", "cluster.replication", r#""r": [2, { "count": 1, "of": "owners" }]"#),
     ("pw", "writes to a primary", "cluster.replication", r#""w": [2, { "count": 1, "of": "owners" }]"#),
@@ -34,9 +34,10 @@ const IDIOMS: [(&str, &str, &str, &str); 14] = [
 ];
 
 pub(super) fn advice(word: &str) -> Option<String> {
-    let (_, what, object, fields) = IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|listed| listed == word))?;
+    let (_, description, object, fields) =
+        IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|keyword| keyword == word))?;
     let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("a member of `{list}`"));
-    Some(format!("for {what}, write `{fields}` in {object}"))
+    Some(format!("for {description}, write `{fields}` in {object}"))
 }
 
 #[cfg(test)]
@@ -50,12 +51,12 @@ mod tests {
             "network": { "between_regions": "1ms" }, "clients": [{ "rate": "1/s" }], "script": [null] }"#;
         for (_, _, object, fields) in super::IDIOMS {
             let fields: serde_json::Map<_, _> = serde_json::from_str(&format!("{{{fields}}}")).unwrap();
-            let mut set: Vec<_> =
+            let mut overrides: Vec<_> =
                 fields.iter().map(|(name, value)| (format!("{object}.{name}"), value.to_string())).collect();
             if object == "script.0" {
-                set.push(("script.0.at".into(), "1s".into()));
+                overrides.push(("script.0.at".into(), "1s".into()));
             }
-            load(&Memory::new("a.json", text), &set).unwrap_or_else(|errors| panic!("{errors}"));
+            load(&Memory::new("a.json", text), &overrides).unwrap_or_else(|errors| panic!("{errors}"));
         }
     }
 }

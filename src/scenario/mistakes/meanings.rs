@@ -1,4 +1,5 @@
-//! Unknown fields whose value must be translated as well as their name, or the advice would change what the user said.
+//! Fixes unknown fields whose value must be translated along with their name, since renaming alone would change the
+//! meaning.
 
 use serde_json::{Value as Json, json};
 
@@ -8,7 +9,7 @@ use crate::scenario::json::{Node, Value};
 use crate::scenario::numbers::parse_number;
 use crate::scenario::shapes::Shapes;
 
-/// The names of a switch, the field that has its place, and that field's words for `true` and for `false`.
+/// Each entry has the names of a boolean switch, the equivalent field, and that field's values for `true` and `false`.
 const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
     ("sloppy sloppy_quorum", "cluster.replication.quorum", ["sloppy", "strict"]),
     ("strict strict_quorum", "cluster.replication.quorum", ["strict", "sloppy"]),
@@ -21,35 +22,35 @@ const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
 
 const PERCENT: [&str; 3] = ["percent", "percentage", "pct"];
 
-/// The mend for the unknown field at `steps` of `object`, whose name is `name` in snake case.
-pub(super) fn translated(root: &Shapes<'_>, object: &Node, steps: &[String], name: &str) -> Option<Mend> {
-    let (written, above) = steps.split_last()?;
-    let value = object.get(written)?;
-    let shapes = root.at(above);
-    let inside = |field: &str| [above, &[field.into()]].concat();
-    let (to, meant) = match value.value {
+/// Returns the fix for the unknown field of `object` at `field_path`. `name` is the field's name in snake case.
+pub(super) fn translated(root: &Shapes<'_>, object: &Node, field_path: &[String], name: &str) -> Option<Mend> {
+    let (written_name, parent) = field_path.split_last()?;
+    let value = object.get(written_name)?;
+    let cursor = root.at(parent);
+    let child_path = |field: &str| [parent, &[field.into()]].concat();
+    let (to, new_value) = match value.value {
         Value::Bool(is_true) => {
             let negated = ["no_", "disable_", "skip_", "without_"].iter().find_map(|prefix| name.strip_prefix(prefix));
             let negated = negated.or(name.strip_suffix("_disabled"));
             let name = negated.unwrap_or(name);
             let is_on = is_true == negated.is_none();
-            match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|listed| listed == name)) {
+            match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|alias| alias == name)) {
                 Some((_, path, words)) => {
-                    // A group of clients and a step have a `quorum` of their own.
-                    let field = shapes.field_name(path.rsplit('.').next()?).map(inside);
+                    // A client group and a step have their own `quorum`.
+                    let field = cursor.field_name(path.rsplit('.').next()?).map(child_path);
                     let to = field.unwrap_or_else(|| path.split('.').map(String::from).collect());
                     (to, json!(words[usize::from(!is_on)]))
                 }
-                None => (places::meant(root, above, negated?).into_iter().next()?, json!(is_on)),
+                None => (places::meant(root, parent, negated?).into_iter().next()?, json!(is_on)),
             }
         }
-        _ if shapes.is("ClientGroup") => (inside("mix"), mix(object, name, share(name, value)?)?),
+        _ if cursor.is("ClientGroup") => (child_path("mix"), mix(object, name, share(name, value)?)?),
         _ => return None,
     };
-    Some(Mend { from: steps.into(), to, value: Node::from_json(&meant, &value.origin) })
+    Some(Mend { from: field_path.into(), to, value: Node::from_json(&new_value, &value.origin) })
 }
 
-/// The field of `mix` for a name such as `writes`, `read_ratio` or YCSB's `updateproportion`.
+/// Returns the `mix` field for a name such as `writes`, `read_ratio` or YCSB's `updateproportion`.
 fn operation(name: &str) -> Option<&'static str> {
     let name = name.to_lowercase();
     let stem = ["ratio", "fraction", "share", "proportion"]
@@ -71,7 +72,7 @@ fn share(name: &str, node: &Node) -> Option<f64> {
     parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
 }
 
-/// The weights that give each operation its share. Those of `mix` are relative, so the rest needs a weight too.
+/// Returns a `mix` that gives each operation its fraction. Weights are relative, so the remainder needs one too.
 fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     let kind = operation(name)?;
     let Value::Map(entries) = &group.value else { return None };
@@ -81,7 +82,7 @@ fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     let shares = entries.iter().filter_map(|entry| operation(&entry.name).zip(share(&entry.name, &entry.node)));
     let mut mix = Json::from_iter(shares.chain([(kind, weight)]));
     let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
-    // Unless they are percentages, `"writes": 2` may as well be W.
+    // Unless the values are percentages, `"writes": 2` could also mean W.
     if weight > 1.0 || weight == 1.0 && ["read", "write"].contains(&name.trim_end_matches('s')) {
         return ((total - 100.0).abs() < 1e-9).then_some(mix);
     }
@@ -92,7 +93,7 @@ fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
     Some(mix)
 }
 
-/// The message for an unknown field of a group that counts operations, if no fragment is sure to say the same.
+/// Returns the message for an unknown group field that names an operation, if no `mix` is certain to be equivalent.
 pub(super) fn unclear_share(group: &Node, name: &str) -> Option<String> {
     operation(name)?;
     if mix(group, &name.to_lowercase(), share(name, group.get(name)?)?).is_some() {

@@ -1,4 +1,4 @@
-//! One change that mends a mistake, and how a message words it.
+//! An edit that fixes one error in a scenario tree, and the message that describes it.
 
 use serde_json::Value as Json;
 
@@ -10,10 +10,10 @@ use crate::scenario::layout::inline;
 use crate::scenario::shapes::Shapes;
 use crate::scenario::spelling::respell_at;
 
-/// A longer fragment is shown without its inner values.
+/// The maximum length of a fragment in a message. Longer ones are shown without their nested values.
 const FRAGMENT_MAX: usize = 240;
 
-/// Removes the value at one path, and merges another value into the same or another path.
+/// An edit that removes the value at `from`, and merges `value` into `to`, which may be the same path.
 pub(super) struct Mend {
     pub from: Vec<String>,
     pub to: Vec<String>,
@@ -21,12 +21,12 @@ pub(super) struct Mend {
 }
 
 impl Mend {
-    pub fn replace(steps: &[String], value: Node) -> Mend {
-        Mend { from: steps.into(), to: steps.into(), value }
+    pub fn replace(path: &[String], value: Node) -> Mend {
+        Mend { from: path.into(), to: path.into(), value }
     }
 
-    /// An equal mend whose target is a field of an object that the tree has. Its value brings the objects between,
-    /// with examples for what they require.
+    /// Returns an equivalent fix whose target is a field of an object that exists in `tree`. The missing intermediate
+    /// objects are added to the value, with examples for their required fields.
     pub fn nested(mut self, tree: &Node, root: &Shapes<'_>) -> Mend {
         if let [list, group, ..] = &mut self.to[..]
             && (list.as_str(), group.as_str()) == ("clients", MEMBER)
@@ -34,22 +34,22 @@ impl Mend {
         {
             *group = "0".into();
         }
-        while let Some((step, above)) = self.to.split_last()
+        while let Some((segment, parent)) = self.to.split_last()
             && self.to != self.from
-            && (step == MEMBER || !node_at(tree, above).is_some_and(|node| matches!(node.value, Value::Map(_))))
+            && (segment == MEMBER || !node_at(tree, parent).is_some_and(|node| matches!(node.value, Value::Map(_))))
         {
-            if step == MEMBER {
+            if segment == MEMBER {
                 self.value = Node::new(Value::List(vec![self.value.clone()]), self.value.origin);
             } else {
-                self.value = self.value.under(step);
-                examples::complete(&mut self.value, &root.at(above));
+                self.value = self.value.under(segment);
+                examples::complete(&mut self.value, &root.at(parent));
             }
             self.to.pop();
         }
         self
     }
 
-    /// The mended tree; `None` if the mend would overwrite something that the user wrote.
+    /// Returns the fixed tree, or `None` if the fix would overwrite something that the user wrote.
     pub fn applied_to(&self, tree: &Node, schema: &Json) -> Option<Node> {
         let mut tree = tree.clone();
         let mut value = self.value.clone();
@@ -59,19 +59,19 @@ impl Mend {
         }
         remove(&mut tree, &self.from)?;
         respell_at(&self.to.join("."), &mut value, schema);
-        let (name, above) = self.to.split_last()?;
-        merge(node_at_mut(&mut tree, above)?, value.under(name)).then_some(tree)
+        let (name, parent) = self.to.split_last()?;
+        merge(node_at_mut(&mut tree, parent)?, value.under(name)).then_some(tree)
     }
 
-    pub fn message(&self, mistake: &Mistake, tree: &Node) -> String {
-        let advice = self.advice(&mistake.problem.origin, tree);
-        if mistake.kind != MistakeKind::UnknownField {
-            // The advice takes the place of the decoder's own hint.
-            return format!("{}; {advice}", mistake.problem.message.split("; ").next().unwrap_or_default());
+    pub fn message(&self, error: &Mistake, tree: &Node) -> String {
+        let advice = self.advice(&error.problem.origin, tree);
+        if error.kind != MistakeKind::UnknownField {
+            // The advice replaces the decoder's own hint.
+            return format!("{}; {advice}", error.problem.message.split("; ").next().unwrap_or_default());
         }
         match (self.from.split_last(), self.to.split_last()) {
-            (Some((_, here)), Some((name, there)))
-                if here == there
+            (Some((_, old_parent)), Some((name, new_parent)))
+                if old_parent == new_parent
                     && node_at(tree, &self.from) == Some(&self.value)
                     && node_at(tree, &self.to).is_none() =>
             {
@@ -81,64 +81,67 @@ impl Mend {
         }
     }
 
-    /// What to write, as the source of the mistake spells it: a file, an option or an axis.
+    /// Describes what to write, in the syntax of the error's origin: a file, a command-line option or an axis.
     pub fn advice(&self, origin: &Origin, tree: &Node) -> String {
-        let Some((name, above)) = self.to.split_last() else { return format!("write `{}`", fragment(&self.value)) };
+        let Some((name, parent)) = self.to.split_last() else { return format!("write `{}`", fragment(&self.value)) };
         if matches!(origin, Origin::Command(_) | Origin::Point { .. }) {
             let mut path = self.to.join(".");
             let mut value = &self.value;
-            // A whole list would replace the groups that are there.
+            // A whole list would replace the existing groups.
             if let Value::List(groups) = &value.value
                 && let [group] = &groups[..]
                 && self.to == ["clients"]
-                && tree.get("clients").is_some_and(|present| child(present, "0").is_some())
+                && tree.get("clients").is_some_and(|existing| child(existing, "0").is_some())
             {
                 path += ".0";
                 value = group;
             }
             while let Value::Map(entries) = &value.value
-                && let [only] = &entries[..]
+                && let [entry] = &entries[..]
                 && self.from != self.to
             {
-                path = format!("{path}.{}", only.name);
-                value = &only.node;
+                path = format!("{path}.{}", entry.name);
+                value = &entry.node;
             }
             let value = value.as_text().map_or_else(|| fragment(value), String::from);
             return format!("set `{path}` to `{value}`");
         }
-        let text = match node_at(tree, above).map(|node| &node.value) {
+        let text = match node_at(tree, parent).map(|node| &node.value) {
             Some(Value::List(_)) => fragment(&self.value),
             _ => fields_text(&self.value.clone().under(name)),
         };
         match self.from.split_last() {
-            Some((_, here)) if here == self.to => format!("write `{}`", fields_text(&self.value)),
-            Some((_, here)) if here != above && above.is_empty() => format!("write `{text}` at the top level"),
-            Some((_, here)) if here != above => format!("write `{text}` in `{}`", above.join(".")),
+            Some((_, old_parent)) if old_parent == self.to => format!("write `{}`", fields_text(&self.value)),
+            Some((_, old_parent)) if old_parent != parent && parent.is_empty() => {
+                format!("write `{text}` at the top level")
+            }
+            Some((_, old_parent)) if old_parent != parent => format!("write `{text}` in `{}`", parent.join(".")),
             _ => format!("write `{text}`"),
         }
     }
 }
 
-/// Adds `new` to `existing`. Returns false if they contradict each other. An example gives way to anything, and
-/// anything to an override.
+/// Merges `new` into `existing`. Returns false if they conflict. Any value replaces an example, and an override
+/// replaces
+/// any value.
 fn merge(existing: &mut Node, new: Node) -> bool {
     let is_override =
         matches!(new.origin, Origin::Command(_) | Origin::Point { .. }) && !matches!(new.value, Value::Map(_));
-    let gives_way = existing.value == Value::Null || examples::is_example(existing) || is_override;
-    // `"on"` and the bare name of a form stand for an object without fields.
-    if gives_way || existing.as_text().is_some_and(|word| word == "on" || new.get(word).is_some()) {
+    let is_replaceable = existing.value == Value::Null || examples::is_example(existing) || is_override;
+    // `"on"` and the bare name of a variant are shorthand for an object without fields.
+    if is_replaceable || existing.as_text().is_some_and(|word| word == "on" || new.get(word).is_some()) {
         *existing = new;
         return true;
     }
     match (&mut existing.value, new.value) {
         (Value::Number(number), Value::Number(new)) => *number == new,
-        (Value::List(list), Value::List(more)) => {
-            list.extend(more);
+        (Value::List(list), Value::List(additions)) => {
+            list.extend(additions);
             true
         }
-        (Value::Map(entries), Value::Map(more)) => {
-            more.into_iter().all(|entry| match entries.iter_mut().find(|known| known.name == entry.name) {
-                Some(known) => merge(&mut known.node, entry.node),
+        (Value::Map(entries), Value::Map(additions)) => {
+            additions.into_iter().all(|entry| match entries.iter_mut().find(|current| current.name == entry.name) {
+                Some(current) => merge(&mut current.node, entry.node),
                 None => {
                     entries.push(entry);
                     true
@@ -149,27 +152,27 @@ fn merge(existing: &mut Node, new: Node) -> bool {
     }
 }
 
-pub(super) fn node_at<'a>(tree: &'a Node, steps: &[String]) -> Option<&'a Node> {
-    steps.iter().try_fold(tree, |node, step| child(node, step))
+pub(super) fn node_at<'a>(tree: &'a Node, path: &[String]) -> Option<&'a Node> {
+    path.iter().try_fold(tree, |node, segment| child(node, segment))
 }
 
-/// Removes a field; `None` if the path does not lead into an object.
-pub(super) fn remove(tree: &mut Node, steps: &[String]) -> Option<()> {
-    let (name, above) = steps.split_last()?;
-    let Value::Map(entries) = &mut node_at_mut(tree, above)?.value else { return None };
+/// Removes the field at `path`. Returns `None` if its parent is not an object.
+pub(super) fn remove(tree: &mut Node, path: &[String]) -> Option<()> {
+    let (name, parent) = path.split_last()?;
+    let Value::Map(entries) = &mut node_at_mut(tree, parent)?.value else { return None };
     entries.retain(|entry| entry.name != *name);
     Some(())
 }
 
-fn node_at_mut<'a>(tree: &'a mut Node, steps: &[String]) -> Option<&'a mut Node> {
-    steps.iter().try_fold(tree, |node, step| match &mut node.value {
-        Value::List(list) => member(list, step).map(|at| &mut list[at]),
-        Value::Map(entries) => entries.iter_mut().find(|entry| entry.name == *step).map(|entry| &mut entry.node),
+fn node_at_mut<'a>(tree: &'a mut Node, path: &[String]) -> Option<&'a mut Node> {
+    path.iter().try_fold(tree, |node, segment| match &mut node.value {
+        Value::List(list) => member(list, segment).map(|index| &mut list[index]),
+        Value::Map(entries) => entries.iter_mut().find(|entry| entry.name == *segment).map(|entry| &mut entry.node),
         _ => None,
     })
 }
 
-/// The fields of an object, without its braces.
+/// Formats the fields of an object, without its braces.
 pub(super) fn fields_text(object: &Node) -> String {
     let Value::Map(entries) = &object.value else { return fragment(object) };
     let fields = entries.iter().map(|entry| format!("{}: {}", Json::from(&*entry.name), fragment(&entry.node)));

@@ -1,8 +1,8 @@
-//! Turns the errors of decoding into messages that show what to write.
+//! Turns decoding errors into messages that suggest a fix.
 //!
-//! Mistakes are mended one after another in a copy of the tree, and each mend is tried with the decoder. So a message
-//! shows only what decodes, one mistake makes one error, and the inside of a misnamed section is checked as well. A
-//! mended tree is never run.
+//! Errors are fixed one at a time in a copy of the tree, and each fix is verified with the decoder. As a result, only
+//! fixes that decode are suggested, each mistake yields one error, and the contents of a misnamed section are checked
+//! too. A fixed tree is never run.
 
 mod examples;
 mod guesses;
@@ -28,79 +28,85 @@ use super::{requirement, spelling, version};
 use crate::kernel::sort;
 use mend::{Mend, fields_text, node_at};
 
-/// How many JSON values all trials of one scenario may decode, so that a large file is refused as quickly as a small one.
+/// The maximum number of JSON values decoded by all trials for a scenario, so that a large file is rejected as quickly
+/// as a small one.
 const WORK_MAX: u64 = 300_000;
 
-/// What a trial costs beside its values: the defaults are decoded too.
+/// The fixed cost of a trial, in JSON values, since it also decodes the defaults.
 const WORK_OF_DEFAULTS: u64 = 500;
 
 const WINDOWS: &str = r#"a window is a named fault, or one of `"windows": { "late": { "from": "5s", "to": "9s" } }`"#;
 
-/// Records the errors of a tree that does not decode. Returns the mended tree if it keeps all that the user wrote.
+/// Records the errors of a tree that does not decode. Returns the fixed tree if it preserves all that the user wrote.
 pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
-    let mistakes = if tree.value_count() < WORK_MAX / 10 { Some(mistakes_of(tree)) } else { None };
-    let Some(mistakes) = mistakes.filter(|all| all.len() <= 5 * SHOWN_AT_MOST) else {
+    let errors = if tree.value_count() < WORK_MAX / 10 { Some(mistakes_of(tree)) } else { None };
+    let Some(errors) = errors.filter(|found| found.len() <= 5 * SHOWN_AT_MOST) else {
         Spec::decode(&version::with_defaults(tree), cx);
         return None;
     };
-    let mut mender =
-        Mender { schema, root: Shapes::new(schema, [schema]), tree: tree.clone(), mistakes, work: Cell::new(0) };
+    let mut fixer = Mender {
+        schema,
+        root: Shapes::new(schema, [schema]),
+        tree: tree.clone(),
+        mistakes: errors,
+        work: Cell::new(0),
+    };
     let mut explained = Vec::new();
-    let mut unmended = Vec::new();
-    // A field may only seem to be missing, because it has another name.
-    while let Some(mistake) = (mender.mistakes.iter().filter(|mistake| !unmended.contains(*mistake)))
-        .min_by_key(|mistake| matches!(mistake.kind, MistakeKind::MissingField(_)))
+    let mut unfixable = Vec::new();
+    // Handle missing fields last: a field may only appear to be missing because it is misnamed.
+    while let Some(error) = (fixer.mistakes.iter().filter(|error| !unfixable.contains(*error)))
+        .min_by_key(|error| matches!(error.kind, MistakeKind::MissingField(_)))
         .cloned()
     {
-        if let Some(message) = mender.fix_guess(&mistake) {
-            explained.push((message, mistake));
+        if let Some(message) = fixer.fix_guess(&error) {
+            explained.push((message, error));
             continue;
         }
-        match mender.mend(&mistake) {
+        match fixer.mend(&error) {
             Some(trial) => {
-                let advice = trial.mend.advice(&mistake.problem.origin, &mender.tree);
+                let advice = trial.mend.advice(&error.problem.origin, &fixer.tree);
                 let message = match trial.example_of {
                     Some(field) => {
                         format!("unknown field; did you mean {field}? It takes other values: for example, {advice}")
                     }
-                    None => trial.mend.message(&mistake, &mender.tree),
+                    None => trial.mend.message(&error, &fixer.tree),
                 };
-                explained.push((message, mistake));
-                mender.tree = trial.tree;
-                mender.mistakes = trial.mistakes;
+                explained.push((message, error));
+                fixer.tree = trial.tree;
+                fixer.mistakes = trial.mistakes;
             }
-            None => unmended.push(mistake),
+            None => unfixable.push(error),
         }
     }
-    let left = mender.mistakes.iter().filter(|mistake| !mender.follows_from_another(mistake));
-    explained.extend(left.map(|mistake| (mender.with_example(mistake), mistake.clone())));
-    sort::by_key(&mut explained, |(_, mistake)| match mistake.problem.origin {
+    let remaining = fixer.mistakes.iter().filter(|error| !fixer.follows_from_another(error));
+    explained.extend(remaining.map(|error| (fixer.with_example(error), error.clone())));
+    sort::by_key(&mut explained, |(_, error)| match error.problem.origin {
         Origin::File { start, .. } => start,
         _ => u32::MAX,
     });
-    for (message, Mistake { kind, steps, problem }) in explained {
-        // All points of an axis have its path.
+    for (message, Mistake { kind, steps: segments, problem }) in explained {
+        // All points of an axis share its path.
         let is_repeated =
             matches!(problem.origin, Origin::Point { .. }) && cx.unknown_fields().any(|path| path == problem.path);
         if !is_repeated {
-            cx.mistake_at(steps, kind, &problem.origin, message);
+            cx.mistake_at(segments, kind, &problem.origin, message);
         }
     }
-    if mender.mistakes.is_empty() && !examples::occur_in(&mender.tree) { Some(mender.tree) } else { None }
+    if fixer.mistakes.is_empty() && !examples::occur_in(&fixer.tree) { Some(fixer.tree) } else { None }
 }
 
-/// The mistakes in the combinations of a sweep, most of which many combinations have in common.
+/// Deduplicates decoding errors across the combinations of a sweep, since many combinations share the same errors.
 #[derive(Default)]
 pub(super) struct Combinations(BTreeSet<(String, String)>);
 
 impl Combinations {
-    /// Records the errors of a combination that does not decode, unless earlier ones had them all.
+    /// Records the errors of a combination that does not decode, unless all of them occurred in earlier combinations.
     pub fn explain(&mut self, tree: &Node, schema: &Json, cx: &mut Errors) {
-        let known = self.0.len();
-        self.0.extend(mistakes_of(tree).into_iter().map(|mistake| (mistake.problem.path, mistake.problem.message)));
-        match self.0.len() - known {
+        let seen_before = self.0.len();
+        self.0.extend(mistakes_of(tree).into_iter().map(|error| (error.problem.path, error.problem.message)));
+        match self.0.len() - seen_before {
             0 => {}
-            new if known >= SHOWN_AT_MOST => cx.count_more(new),
+            new_count if seen_before >= SHOWN_AT_MOST => cx.count_more(new_count),
             _ => _ = explain(tree, schema, cx),
         }
     }
@@ -110,10 +116,10 @@ impl Combinations {
     }
 }
 
-/// The fields of an object in brackets, since an example shows only some.
-fn choices(shapes: &Shapes<'_>) -> String {
-    let fields: Vec<_> = shapes.fields().map(|(name, _)| name.as_str()).collect();
-    if fields.len() < 2 || shapes.is_choice() { String::new() } else { format!(" (fields: {})", fields.join(", ")) }
+/// Lists an object's fields in parentheses, since an example shows only some of them.
+fn choices(cursor: &Shapes<'_>) -> String {
+    let fields: Vec<_> = cursor.fields().map(|(name, _)| name.as_str()).collect();
+    if fields.len() < 2 || cursor.is_choice() { String::new() } else { format!(" (fields: {})", fields.join(", ")) }
 }
 
 fn mistakes_of(tree: &Node) -> Vec<Mistake> {
@@ -122,62 +128,62 @@ fn mistakes_of(tree: &Node) -> Vec<Mistake> {
     cx.mistakes()
 }
 
-/// The `--set` that a flag such as `--nodes 7` may stand for, if the flag names a field.
+/// Returns the `--set` path that an unknown flag such as `--nodes 7` may refer to, if the flag names a field.
 #[cfg(feature = "cli")]
 pub(crate) fn path_of_flag(name: &str, schema: &Json) -> Option<String> {
     let root = Shapes::new(schema, [schema]);
     let is_path = super::path_lookup::is_field(schema, &super::short_forms::long_path(name));
-    let elsewhere = || Some(places::meant(&root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
-    is_path.then(|| name.into()).or_else(elsewhere).filter(|path| !path.starts_with("script."))
+    let suggested_path = || Some(places::meant(&root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
+    is_path.then(|| name.into()).or_else(suggested_path).filter(|path| !path.starts_with("script."))
 }
 
 struct Mender<'a> {
     schema: &'a Json,
     root: Shapes<'a>,
-    /// The scenario with the mends so far, and the mistakes that it still has.
+    /// The partially fixed scenario. Its remaining errors are in `errors`.
     tree: Node,
     mistakes: Vec<Mistake>,
     work: Cell<u64>,
 }
 
-/// A mend that the decoder has accepted.
+/// A fix that the decoder has accepted, and the resulting tree.
 struct Trial {
     mend: Mend,
     tree: Node,
     mistakes: Vec<Mistake>,
-    /// Whether mistakes inside the value have come to light.
+    /// Whether the fix has revealed errors nested inside the value.
     has_inner_mistakes: bool,
-    /// The field, if an example stands in the place of a value that did not fit it.
+    /// The target field, if an example was substituted for a value that did not fit it.
     example_of: Option<String>,
 }
 
 impl Mender<'_> {
-    fn mend(&self, mistake: &Mistake) -> Option<Trial> {
-        let steps = &mistake.steps[..];
-        let ((name, above), value) = steps.split_last().zip(node_at(&self.tree, steps))?;
-        match mistake.kind {
-            _ if self.work.get() > WORK_MAX || self.about_short_form(mistake).is_some() => None,
+    fn mend(&self, error: &Mistake) -> Option<Trial> {
+        let path = &error.steps[..];
+        let ((name, parent), value) = path.split_last().zip(node_at(&self.tree, path))?;
+        match error.kind {
+            _ if self.work.get() > WORK_MAX || self.about_short_form(error).is_some() => None,
             MistakeKind::UnknownField if not_modelled(name).is_some() => None,
             MistakeKind::UnknownField => {
-                let object = node_at(&self.tree, above)?;
-                let shapes = self.root.at(above);
+                let object = node_at(&self.tree, parent)?;
+                let cursor = self.root.at(parent);
                 let replace =
-                    |values: Vec<Node>| self.best(mistake, values.into_iter().map(|value| Mend::replace(above, value)));
+                    |values: Vec<Node>| self.best(error, values.into_iter().map(|value| Mend::replace(parent, value)));
                 let translated =
-                    meanings::translated(&self.root, object, steps, &reshape::with_unit_of_name(name, value).0);
-                replace(reshape::untagged(object, &shapes).into_iter().collect())
-                    .or_else(|| self.best(mistake, translated))
-                    .or_else(|| self.relocate(mistake, value))
-                    .or_else(|| replace(reshape::variants(object, &shapes)).filter(|trial| !trial.has_inner_mistakes))
+                    meanings::translated(&self.root, object, path, &reshape::with_unit_of_name(name, value).0);
+                replace(reshape::untagged(object, &cursor).into_iter().collect())
+                    .or_else(|| self.best(error, translated))
+                    .or_else(|| self.relocate(error, value))
+                    .or_else(|| replace(reshape::variants(object, &cursor)).filter(|trial| !trial.has_inner_mistakes))
             }
             MistakeKind::Shape | MistakeKind::Value => {
-                let variants = reshape::variants(value, &self.root.at(steps));
-                let mends = variants.into_iter().map(|value| Mend::replace(steps, value));
-                match self.best(mistake, reshape::regions_with_nodes(&self.tree, steps).into_iter().chain(mends)) {
+                let variants = reshape::variants(value, &self.root.at(path));
+                let fixes = variants.into_iter().map(|value| Mend::replace(path, value));
+                match self.best(error, reshape::regions_with_nodes(&self.tree, path).into_iter().chain(fixes)) {
                     Some(trial) if !trial.has_inner_mistakes => Some(trial),
-                    // A section may have the name of another, as a script that is called `failures`.
-                    trial if mistake.kind == MistakeKind::Shape && above.is_empty() => {
-                        self.relocate(mistake, value).or(trial)
+                    // A section may have the name of a different one, such as a script called `failures`.
+                    trial if error.kind == MistakeKind::Shape && parent.is_empty() => {
+                        self.relocate(error, value).or(trial)
                     }
                     trial => trial,
                 }
@@ -186,46 +192,46 @@ impl Mender<'_> {
         }
     }
 
-    /// Moves a field to the first place that its name may mean and its value fits.
-    fn relocate(&self, mistake: &Mistake, value: &Node) -> Option<Trial> {
-        if self.about_repeated_field(mistake).is_some() {
+    /// Moves a field to the first candidate path for its name at which its value decodes.
+    fn relocate(&self, error: &Mistake, value: &Node) -> Option<Trial> {
+        if self.about_repeated_field(error).is_some() {
             return None;
         }
-        let (name, above) = mistake.steps.split_last()?;
+        let (name, parent) = error.steps.split_last()?;
         let (name, value) = reshape::with_unit_of_name(name, value);
-        let mut places = places::meant(&self.root, above, &name);
-        places.retain(|place| *place != mistake.steps);
-        let to = |place: &[String], value| Mend { from: mistake.steps.clone(), to: place.into(), value };
-        let as_axis = reshape::as_axis(&self.root, above, &name, &value);
-        if let Some(trial) = self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis))) {
+        let mut candidates = places::meant(&self.root, parent, &name);
+        candidates.retain(|path| *path != error.steps);
+        let move_to = |path: &[String], value| Mend { from: error.steps.clone(), to: path.into(), value };
+        let as_axis = reshape::as_axis(&self.root, parent, &name, &value);
+        if let Some(trial) = self.best(error, as_axis.map(|axis| move_to(&["sweep".into(), "axes".into()], axis))) {
             return Some(trial);
         }
-        for place in &places {
-            let values = [value.clone()].into_iter().chain(reshape::variants(&value, &self.root.at(place)));
-            if let Some(trial) = self.best(mistake, values.map(|value| to(place, value))) {
+        for path in &candidates {
+            let values = [value.clone()].into_iter().chain(reshape::variants(&value, &self.root.at(path)));
+            if let Some(trial) = self.best(error, values.map(|value| move_to(path, value))) {
                 return Some(trial);
             }
         }
 
-        // The value fits nowhere, so the likeliest place gets an example.
-        let place = places.first()?;
-        if mistake.kind != MistakeKind::UnknownField {
+        // The value decodes nowhere, so suggest an example for the most likely path.
+        let path = candidates.first()?;
+        if error.kind != MistakeKind::UnknownField {
             return None;
         }
-        let shapes = self.root.at(place);
+        let cursor = self.root.at(path);
         let example =
-            Some(examples::of(&shapes, place.last()?)).filter(|example| !examples::reverses(example, &value))?;
-        let trial = self.best(mistake, [to(place, example)])?;
+            Some(examples::of(&cursor, path.last()?)).filter(|example| !examples::reverses(example, &value))?;
+        let trial = self.best(error, [move_to(path, example)])?;
         Some(Trial {
-            example_of: Some(format!("`{}`{}", place.join(".").replace(places::MEMBER, "0"), choices(&shapes))),
+            example_of: Some(format!("`{}`{}", path.join(".").replace(places::MEMBER, "0"), choices(&cursor))),
             ..trial
         })
     }
 
-    /// The first mend that leaves its value without a mistake, or else the first that leaves only inner ones.
-    fn best(&self, mistake: &Mistake, mends: impl IntoIterator<Item = Mend>) -> Option<Trial> {
+    /// Returns the first fix that leaves no errors in its value, or else the first that leaves only nested ones.
+    fn best(&self, error: &Mistake, fixes: impl IntoIterator<Item = Mend>) -> Option<Trial> {
         let mut first = None;
-        for trial in mends.into_iter().filter_map(|mend| self.try_mend(mistake, mend)) {
+        for trial in fixes.into_iter().filter_map(|fix| self.try_mend(error, fix)) {
             if !trial.has_inner_mistakes {
                 return Some(trial);
             }
@@ -240,40 +246,40 @@ impl Mender<'_> {
         self.work.get() <= WORK_MAX
     }
 
-    /// Whether an error was there before the attempt to fix `target`, and is not `target` itself.
+    /// Returns whether `found` existed before the attempt to fix `target`, and is not `target` itself.
     fn is_other_known_mistake(&self, found: &Mistake, target: &Mistake) -> bool {
         !is_same(target, found) && self.mistakes.iter().any(|old| is_same(old, found))
     }
 
-    fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
-        if !self.charge_trial() || self.has_unknown_location(&mend) {
+    fn try_mend(&self, error: &Mistake, fix: Mend) -> Option<Trial> {
+        if !self.charge_trial() || self.has_unknown_location(&fix) {
             return None;
         }
-        let old = node_at(&self.tree, &mend.from)?;
-        let depth = mend.to.len();
-        let mend = mend.nested(&self.tree, &self.root);
-        let mut tree = mend.applied_to(&self.tree, self.schema)?;
+        let old = node_at(&self.tree, &fix.from)?;
+        let depth = fix.to.len();
+        let fix = fix.nested(&self.tree, &self.root);
+        let mut tree = fix.applied_to(&self.tree, self.schema)?;
         spelling::respell(&mut tree, self.schema);
-        let mistakes = mistakes_of(&tree);
-        let has_inside = matches!(old.value, Value::Map(_) | Value::List(_));
-        let is_inner = |new: &Mistake| match new.kind {
-            MistakeKind::MissingField(_) => has_inside,
+        let errors = mistakes_of(&tree);
+        let is_container = matches!(old.value, Value::Map(_) | Value::List(_));
+        let is_nested = |new: &Mistake| match new.kind {
+            MistakeKind::MissingField(_) => is_container,
             _ => {
-                has_inside
+                is_container
                     && new.steps.len() > depth
                     && new.problem.origin != old.origin
-                    && new.problem.origin != mistake.problem.origin
+                    && new.problem.origin != error.problem.origin
             }
         };
-        let new: Vec<_> = mistakes.iter().filter(|new| !self.is_other_known_mistake(new, mistake)).collect();
-        let has_inner_mistakes = !new.is_empty();
-        if !new.into_iter().all(is_inner) {
+        let new: Vec<_> = errors.iter().filter(|new| !self.is_other_known_mistake(new, error)).collect();
+        let has_nested_errors = !new.is_empty();
+        if !new.into_iter().all(is_nested) {
             return None;
         }
-        Some(Trial { mend, tree, mistakes, has_inner_mistakes, example_of: None })
+        Some(Trial { mend: fix, tree, mistakes: errors, has_inner_mistakes: has_nested_errors, example_of: None })
     }
 
-    /// The names in the cluster, if that section decodes.
+    /// Returns the names in the cluster, if that section decodes.
     fn cluster_names(&self) -> Option<NameTable> {
         let mut tree = self.tree.clone();
         let Value::Map(sections) = &mut tree.value else { return None };
@@ -282,65 +288,68 @@ impl Mender<'_> {
         Some(NameTable::of(&spec))
     }
 
-    /// Whether a mend puts clients in a region or a rack that the cluster lacks. The decoder takes any name.
-    fn has_unknown_location(&self, mend: &Mend) -> bool {
-        let is_location = mend.to.last().is_some_and(|field| field == "location");
-        let Some((prefix, name)) = mend.value.as_text().and_then(|text| text.split_once(':')) else { return false };
+    /// Returns whether a fix places clients in a nonexistent region or rack. The decoder accepts any name.
+    fn has_unknown_location(&self, fix: &Mend) -> bool {
+        let is_location = fix.to.last().is_some_and(|field| field == "location");
+        let Some((prefix, name)) = fix.value.as_text().and_then(|text| text.split_once(':')) else { return false };
         is_location && self.cluster_names().is_some_and(|names| names.place_prefix(name) != Some(prefix))
     }
 
-    /// Whoever locates clients at a node most likely wants them on its side of a cut.
-    fn about_node_as_location(&self, mistake: &Mistake) -> Option<String> {
-        let (field, group) = mistake.steps.split_last()?;
-        let location = node_at(&self.tree, &mistake.steps)?.as_text()?;
+    /// Returns the message for a client `location` that names a node. The user most likely wants the clients on that
+    /// node's side of a network partition.
+    fn about_node_as_location(&self, error: &Mistake) -> Option<String> {
+        let (field, group) = error.steps.split_last()?;
+        let location = node_at(&self.tree, &error.steps)?.as_text()?;
         if field != "location" || self.cluster_names()?.node(location).is_none() {
             return None;
         }
         let name = node_at(&self.tree, group)?.get("name")?.as_text()?;
-        Some(format!("{}; for a side of a cut, list `client:{name}` there instead", mistake.problem.message))
+        Some(format!("{}; for a side of a cut, list `client:{name}` there instead", error.problem.message))
     }
 
-    /// The message for an unknown field of a file whose likeliest place, in another object, already has a value. A less
-    /// likely place would take it, but with another meaning.
-    fn about_repeated_field(&self, mistake: &Mistake) -> Option<String> {
-        let is_override = matches!(mistake.problem.origin, Origin::Command(_) | Origin::Point { .. });
-        if mistake.kind != MistakeKind::UnknownField || is_override {
+    /// Returns the message for an unknown field in a file whose most likely path, in another object, already has a
+    /// value.
+    /// A less likely path would accept the value, but with a different meaning.
+    fn about_repeated_field(&self, error: &Mistake) -> Option<String> {
+        let is_override = matches!(error.problem.origin, Origin::Command(_) | Origin::Point { .. });
+        if error.kind != MistakeKind::UnknownField || is_override {
             return None;
         }
-        let (name, above) = mistake.steps.split_last()?;
-        let place = places::meant(&self.root, above, name).into_iter().next()?;
-        let is_in_same_object = place.split_last().is_some_and(|(_, object)| object == above);
+        let (name, parent) = error.steps.split_last()?;
+        let path = places::meant(&self.root, parent, name).into_iter().next()?;
+        let is_in_same_object = path.split_last().is_some_and(|(_, object)| object == parent);
         if is_in_same_object {
             return None;
         }
-        let written = node_at(&self.tree, &mistake.steps)?;
-        let present = node_at(&self.tree, &place).filter(|node| !examples::is_example(node))?;
-        let are_plain = [written, present].iter().all(|node| matches!(node.value, Value::Number(_) | Value::Text(_)));
-        if !are_plain {
+        let value = node_at(&self.tree, &error.steps)?;
+        let existing = node_at(&self.tree, &path).filter(|node| !examples::is_example(node))?;
+        let are_scalars = [value, existing].iter().all(|node| matches!(node.value, Value::Number(_) | Value::Text(_)));
+        if !are_scalars {
             return None;
         }
-        Some(format!("unknown field; did you mean `{}`? That is already {}", place.join("."), present.to_json()))
+        Some(format!("unknown field; did you mean `{}`? That is already {}", path.join("."), existing.to_json()))
     }
 
-    /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
-    fn follows_from_another(&self, mistake: &Mistake) -> bool {
-        matches!(mistake.kind, MistakeKind::MissingField(_))
-            && !mistake.steps.is_empty()
-            && self.mistakes.iter().any(|other| contains_unknown_field(mistake, other))
+    /// Returns whether `error` is a missing field in an object with an unknown field, which was probably meant as that
+    /// one.
+    fn follows_from_another(&self, error: &Mistake) -> bool {
+        matches!(error.kind, MistakeKind::MissingField(_))
+            && !error.steps.is_empty()
+            && self.mistakes.iter().any(|other| contains_unknown_field(error, other))
     }
 
-    /// Why a value that looks like a short form is none.
-    fn about_short_form(&self, mistake: &Mistake) -> Option<String> {
-        match &mistake.steps.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+    /// Explains why a value that looks like a short form is not a valid one.
+    fn about_short_form(&self, error: &Mistake) -> Option<String> {
+        match &error.steps.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             ["expect", _] => {
-                let text = node_at(&self.tree, &mistake.steps)?.as_text()?;
+                let text = node_at(&self.tree, &error.steps)?.as_text()?;
                 Some(if text.contains(requirement::SIGN_STARTS) {
                     requirement::parse(text).err()?.to_string()
                 } else {
                     r#"neither a property nor a bound, like "convergence" or "convergence.time < 20s""#.into()
                 })
             }
-            ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", mistake.problem.message)),
+            ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", error.problem.message)),
             ["chaos", "faults"] => {
                 let Value::Map(chaos) = &self.tree.get("chaos")?.value else { return None };
                 Some(match super::short_forms::unlisted_class(chaos) {
@@ -349,17 +358,17 @@ impl Mender<'_> {
                 })
             }
             ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
-            ["clients", _, name] if mistake.kind == MistakeKind::UnknownField => {
-                meanings::unclear_share(node_at(&self.tree, &mistake.steps[..2])?, name)
+            ["clients", _, name] if error.kind == MistakeKind::UnknownField => {
+                meanings::unclear_share(node_at(&self.tree, &error.steps[..2])?, name)
             }
             _ => None,
         }
     }
 
-    /// Advice on an idiom that the name of an unknown field, or a value of the wrong shape, stands for.
-    fn idiom(&self, mistake: &Mistake) -> Option<String> {
-        let name = mistake.steps.last()?;
-        idioms::advice(match (&mistake.kind, &node_at(&self.tree, &mistake.steps)?.value) {
+    /// Returns advice if the name of an unknown field, or a value of the wrong shape, is a known idiom of other tools.
+    fn idiom(&self, error: &Mistake) -> Option<String> {
+        let name = error.steps.last()?;
+        idioms::advice(match (&error.kind, &node_at(&self.tree, &error.steps)?.value) {
             (MistakeKind::UnknownField, _) => name,
             (MistakeKind::Shape, Value::Text(word)) => word,
             (MistakeKind::Shape, Value::Map(entries)) if entries.len() == 1 => &entries[0].name,
@@ -368,41 +377,40 @@ impl Mender<'_> {
         })
     }
 
-    /// The message of a mistake that could not be mended.
-    fn with_example(&self, mistake: &Mistake) -> String {
-        let message = &mistake.problem.message;
-        let shapes = self.root.at(&mistake.steps);
-        if let Some(advice) = self.idiom(mistake) {
+    /// Returns the message for an error that could not be fixed, with advice or an example where possible.
+    fn with_example(&self, error: &Mistake) -> String {
+        let message = &error.problem.message;
+        let cursor = self.root.at(&error.steps);
+        if let Some(advice) = self.idiom(error) {
             return format!("{}; {advice}", message.split("; ").next().unwrap_or_default());
         }
-        if let Some(message) = self.about_repeated_field(mistake).or_else(|| self.about_node_as_location(mistake)) {
+        if let Some(message) = self.about_repeated_field(error).or_else(|| self.about_node_as_location(error)) {
             return message;
         }
-        let example = match (&mistake.kind, mistake.steps.split_last()) {
+        let example = match (&error.kind, error.steps.split_last()) {
             (MistakeKind::MissingField(name), _) => {
-                let (name, value) = examples::of_missing(&shapes, name);
+                let (name, value) = examples::of_missing(&cursor, name);
                 Some(format!("add, for example, `{}`", fields_text(&value.under(name))))
             }
-            // The message of a number or a word already says what is allowed.
+            // For a number or a keyword, the message already says what is allowed.
             (MistakeKind::Shape, Some((name, _)))
-                if (shapes.has_type("object") || shapes.has_type("array")) && !shapes.has_type("integer") =>
+                if (cursor.has_type("object") || cursor.has_type("array")) && !cursor.has_type("integer") =>
             {
-                let mend = Mend::replace(&mistake.steps, examples::of(&shapes, name));
-                let fits =
-                    node_at(&self.tree, &mistake.steps).is_none_or(|node| !examples::reverses(&mend.value, node));
-                let advice = mend.advice(&mistake.problem.origin, &self.tree);
-                fits.then(|| format!("for example, {advice}{}", choices(&shapes)))
+                let fix = Mend::replace(&error.steps, examples::of(&cursor, name));
+                let fits = node_at(&self.tree, &error.steps).is_none_or(|node| !examples::reverses(&fix.value, node));
+                let advice = fix.advice(&error.problem.origin, &self.tree);
+                fits.then(|| format!("for example, {advice}{}", choices(&cursor)))
             }
             _ => None,
         };
-        let whole =
+        let full_message =
             example.map(|example| format!("{message}{} {example}", if message.ends_with('?') { " –" } else { ";" }));
-        self.about_short_form(mistake).or(whole).unwrap_or_else(|| message.clone())
+        self.about_short_form(error).or(full_message).unwrap_or_else(|| message.clone())
     }
 }
 
-fn contains_unknown_field(mistake: &Mistake, other: &Mistake) -> bool {
-    other.kind == MistakeKind::UnknownField && other.steps.split_last().is_some_and(|(_, above)| above == mistake.steps)
+fn contains_unknown_field(error: &Mistake, other: &Mistake) -> bool {
+    other.kind == MistakeKind::UnknownField && other.steps.split_last().is_some_and(|(_, parent)| parent == error.steps)
 }
 
 fn is_same(old: &Mistake, new: &Mistake) -> bool {

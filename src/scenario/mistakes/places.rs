@@ -1,50 +1,50 @@
-//! The fields of the whole schema that an unknown name may stand for.
+//! Searches the schema for "did you mean" suggestions for an unknown field name.
 
 use crate::scenario::errors::nearest;
 use crate::scenario::shapes::Shapes;
 use crate::scenario::synonyms::synonyms;
 
-/// The step of a path that stands for a new member of a list, or for the first group of clients.
+/// Placeholder path segment for a new list item or, under `clients`, the first client group.
 pub(super) const MEMBER: &str = "#";
 
-/// Sections whose fields have names in common with others, and another meaning. A search does not enter or leave them.
+/// Sections that reuse field names from elsewhere with a different meaning. The search never enters or leaves them.
 const CLOSED: [&str; 5] = ["script", "chaos", "failures", "expect", "show"];
 
-/// The paths that `name` may mean in the object at `above`, the likeliest first: synonyms in that object, the name
-/// itself below it, synonyms and the name elsewhere, and last a similar spelling.
-pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<String>> {
-    let is_closed = above.first().is_some_and(|section| CLOSED.contains(&section.as_str()));
+/// Returns candidate paths for the unknown field `name` in the object at `parent`, most likely first: synonyms in that
+/// object, `name` nested below it, synonyms and `name` elsewhere, and finally a similar spelling.
+pub(super) fn meant(root: &Shapes<'_>, parent: &[String], name: &str) -> Vec<Vec<String>> {
+    let is_isolated = parent.first().is_some_and(|section| CLOSED.contains(&section.as_str()));
     let (absolute, relative): (Vec<&str>, Vec<&str>) = synonyms(name).partition(|synonym| synonym.starts_with('/'));
-    let mut places = paths_below(root, above, &[&[name], &relative[..]].concat(), 1);
-    if !is_closed {
-        places.extend(absolute.iter().map(|path| path[1..].split('.').map(String::from).collect()));
+    let mut candidates = paths_below(root, parent, &[&[name], &relative[..]].concat(), 1);
+    if !is_isolated {
+        candidates.extend(absolute.iter().map(|path| path[1..].split('.').map(String::from).collect()));
     }
-    places.extend(paths_below(root, above, &[name], 5));
-    if let Some((_, outer)) = above.split_last() {
-        places.extend(paths_below(root, above, &relative, 2));
-        places.extend(paths_below(root, outer, &relative, usize::from(!outer.is_empty())));
+    candidates.extend(paths_below(root, parent, &[name], 5));
+    if let Some((_, grandparent)) = parent.split_last() {
+        candidates.extend(paths_below(root, parent, &relative, 2));
+        candidates.extend(paths_below(root, grandparent, &relative, usize::from(!grandparent.is_empty())));
     }
-    // What is said of one node is not meant for all.
-    let is_of_a_node = above.len() > 2 && above[1] == "nodes";
-    if !is_of_a_node {
-        for length in (usize::from(is_closed)..above.len()).rev() {
-            let found = paths_below(root, &above[..length], &[name], if is_closed { 1 } else { 3 });
-            // A name that many mechanisms have belongs to the one in which it stands.
-            let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
-            if !is_common {
-                places.extend(found);
+    // Don't suggest a cluster-wide field for something set on a single node.
+    let is_node_override = parent.len() > 2 && parent[1] == "nodes";
+    if !is_node_override {
+        for length in (usize::from(is_isolated)..parent.len()).rev() {
+            let found = paths_below(root, &parent[..length], &[name], if is_isolated { 1 } else { 3 });
+            // Many mechanisms have a field with one of these names, so a match elsewhere is probably unrelated.
+            let is_generic = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
+            if !is_generic {
+                candidates.extend(found);
             }
         }
     }
-    let similar = nearest(name, root.at(above).fields().map(|(field, _)| field.as_str()));
+    let similar = nearest(name, root.at(parent).fields().map(|(field, _)| field.as_str()));
     if let Some(field) = similar
         && name.len() > 3
     {
-        places.push([above, &[field.into()]].concat());
+        candidates.push([parent, &[field.into()]].concat());
     }
     let mut seen = std::collections::BTreeSet::new();
-    places.retain(|place| seen.insert(place.clone()));
-    places
+    candidates.retain(|path| seen.insert(path.clone()));
+    candidates
 }
 
 fn paths_below(root: &Shapes<'_>, start: &[String], names: &[&str], depth: usize) -> Vec<Vec<String>> {
@@ -52,23 +52,23 @@ fn paths_below(root: &Shapes<'_>, start: &[String], names: &[&str], depth: usize
     found.into_iter().map(|rest| [start, &rest].concat()).collect()
 }
 
-/// The relative paths of the fields with one of these names, down to `depth` steps, the shortest first.
+/// Searches up to `depth` levels below `start` for fields named in `names`. Returns relative paths, shortest first.
 fn below(start: Shapes<'_>, names: &[&str], depth: usize) -> Vec<Vec<String>> {
     let mut level = vec![(Vec::<String>::new(), start)];
     let mut found = Vec::new();
     for _ in 0..depth {
         let mut next = Vec::new();
-        for (path, shapes) in &level {
-            let to = |step: &str| [&path[..], &[step.into()]].concat();
-            found.extend(names.iter().filter_map(|name| shapes.field_name(name)).map(to));
-            for (field, _) in shapes.fields().filter(|(field, _)| !CLOSED.contains(&field.as_str())) {
-                next.push((to(field), shapes.field(field)));
+        for (path, cursor) in &level {
+            let child_path = |segment: &str| [&path[..], &[segment.into()]].concat();
+            found.extend(names.iter().filter_map(|name| cursor.field_name(name)).map(child_path));
+            for (field, _) in cursor.fields().filter(|(field, _)| !CLOSED.contains(&field.as_str())) {
+                next.push((child_path(field), cursor.field(field)));
             }
-            if shapes.item(0).is("ClientGroup") {
-                next.push((to(MEMBER), shapes.item(0)));
+            if cursor.item(0).is("ClientGroup") {
+                next.push((child_path(MEMBER), cursor.item(0)));
             }
         }
-        next.retain(|(_, shapes)| !shapes.types.iter().any(|name| name.starts_with("DistSpec")));
+        next.retain(|(_, cursor)| !cursor.types.iter().any(|name| name.starts_with("DistSpec")));
         level = next;
     }
     found

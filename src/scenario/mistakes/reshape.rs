@@ -1,4 +1,4 @@
-//! Other shapes of a value that the user may have meant. The decoder decides which of them fit.
+//! Generates alternative shapes of a value that the user may have intended. The decoder decides which are valid.
 
 use serde_json::{Value as Json, json};
 
@@ -11,133 +11,137 @@ use crate::scenario::shapes::Shapes;
 use crate::scenario::short_forms::long_path;
 use crate::scenario::synonyms::synonyms;
 
-/// Fields that name a form in other formats, as in `{ "type": "crash", … }`.
+/// The fields that select a variant in other formats, as in `{ "type": "crash", … }`.
 const TAGS: [&str; 7] = ["type", "kind", "action", "fault", "event", "distribution", "dist"];
 
-/// The value in other shapes, the likeliest first.
-pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
-    let here = |value| Node::new(value, node.origin.clone());
-    let names_nodes = shapes.is("Selector") || shapes.is("Name");
-    let mut all = Vec::from_iter(untagged(node, shapes));
+/// Returns alternative shapes of `node`, most likely first.
+pub(super) fn variants(node: &Node, cursor: &Shapes<'_>) -> Vec<Node> {
+    let new_node = |value| Node::new(value, node.origin.clone());
+    let expects_nodes = cursor.is("Selector") || cursor.is("Name");
+    let mut candidates = Vec::from_iter(untagged(node, cursor));
     match &node.value {
-        Value::Number(number) if shapes.is("Rate") => all.push(here(Value::Text(format!("{number}/s")))),
-        Value::Number(number) if names_nodes => all.push(here(Value::Text(format!("n{number}")))),
-        Value::Text(text) if text.parse::<f64>().is_ok() => all.push(here(Value::Number(text.clone()))),
-        Value::Text(text) if shapes.is("Selector") && text.contains(',') => {
-            all.push(here(Value::List(text.split(',').map(|name| here(Value::Text(name.trim().into()))).collect())));
+        Value::Number(number) if cursor.is("Rate") => candidates.push(new_node(Value::Text(format!("{number}/s")))),
+        Value::Number(number) if expects_nodes => candidates.push(new_node(Value::Text(format!("n{number}")))),
+        Value::Text(text) if text.parse::<f64>().is_ok() => candidates.push(new_node(Value::Number(text.clone()))),
+        Value::Text(text) if cursor.is("Selector") && text.contains(',') => {
+            candidates.push(new_node(Value::List(
+                text.split(',').map(|name| new_node(Value::Text(name.trim().into()))).collect(),
+            )));
         }
         Value::Text(text)
-            if shapes.is("Percentile") && text.contains(char::is_numeric) && text.contains(['p', 'P']) =>
+            if cursor.is("Percentile") && text.contains(char::is_numeric) && text.contains(['p', 'P']) =>
         {
-            all.push(here(Value::Text(format!("{}p", text.trim_matches(char::is_alphabetic)))));
+            candidates.push(new_node(Value::Text(format!("{}p", text.trim_matches(char::is_alphabetic)))));
         }
         Value::Text(text) => {
-            all.extend(words_meant(text, shapes.allowed_words()).map(|word| here(Value::Text(word.into()))));
+            candidates.extend(words_meant(text, cursor.allowed_words()).map(|word| new_node(Value::Text(word.into()))));
             let is_location =
-                shapes.with("pattern").any(|pattern| pattern.as_str().is_some_and(|text| text.starts_with("^(region")));
+                cursor.with("pattern").any(|pattern| pattern.as_str().is_some_and(|text| text.starts_with("^(region")));
             if is_location {
-                all.extend(["region", "rack"].map(|prefix| here(Value::Text(format!("{prefix}:{text}")))));
+                candidates.extend(["region", "rack"].map(|prefix| new_node(Value::Text(format!("{prefix}:{text}")))));
             }
-            let form = if shapes.is_choice() { shapes.field_name(text) } else { None };
-            all.extend(form.map(|form| examples::of(&shapes.field(form), form).under(form)));
+            let variant = if cursor.is_choice() { cursor.field_name(text) } else { None };
+            candidates.extend(variant.map(|variant| examples::of(&cursor.field(variant), variant).under(variant)));
         }
-        Value::Map(entries) => all.extend(of_object(node, entries, shapes)),
-        Value::List(list) if list.len() == 1 && !shapes.has_type("array") => all.push(list[0].clone()),
+        Value::Map(entries) => candidates.extend(of_object(node, entries, cursor)),
+        Value::List(list) if list.len() == 1 && !cursor.has_type("array") => candidates.push(list[0].clone()),
         _ => {}
     }
-    if shapes.has_type("array") && matches!(node.value, Value::Map(_) | Value::Text(_)) && !shapes.is("Selector") {
-        all.push(here(Value::List(vec![node.clone()])));
+    if cursor.has_type("array") && matches!(node.value, Value::Map(_) | Value::Text(_)) && !cursor.is("Selector") {
+        candidates.push(new_node(Value::List(vec![node.clone()])));
     }
-    all.extend(as_required_field(node, shapes));
-    all.extend(as_optional_field(node, shapes));
-    all
+    candidates.extend(as_required_field(node, cursor));
+    candidates.extend(as_optional_field(node, cursor));
+    candidates
 }
 
-fn of_object(node: &Node, entries: &[Entry], shapes: &Shapes<'_>) -> Vec<Node> {
-    let mut all = Vec::new();
-    let member = shapes.item(0);
-    let mut forms = Vec::new();
-    if shapes.is_choice() {
-        forms.extend(shapes.fields().map(|(form, _)| form.as_str()));
+fn of_object(node: &Node, entries: &[Entry], cursor: &Shapes<'_>) -> Vec<Node> {
+    let mut candidates = Vec::new();
+    let item = cursor.item(0);
+    let mut variants = Vec::new();
+    if cursor.is_choice() {
+        variants.extend(cursor.fields().map(|(variant, _)| variant.as_str()));
     }
-    if let [only] = entries {
-        if ["constant", "fixed", "count"].contains(&only.name.as_str()) {
-            all.push(only.node.clone());
+    if let [entry] = entries {
+        if ["constant", "fixed", "count"].contains(&entry.name.as_str()) {
+            candidates.push(entry.node.clone());
         }
-        let meant = words_meant(&only.name, forms.iter().copied()).chain(nearest(&only.name, forms.iter().copied()));
-        all.extend(meant.map(|form| only.node.clone().under(form)));
+        let similar =
+            words_meant(&entry.name, variants.iter().copied()).chain(nearest(&entry.name, variants.iter().copied()));
+        candidates.extend(similar.map(|variant| entry.node.clone().under(variant)));
     }
-    // An override has added a second form to that of the file.
+    // An override has added a second variant to the one in the file.
     if let [first, last] = entries
         && matches!(first.origin, Origin::File { .. })
         && !matches!(last.origin, Origin::File { .. })
-        && shapes.is_choice()
+        && cursor.is_choice()
     {
-        all.push(last.node.clone().under(&last.name));
+        candidates.push(last.node.clone().under(&last.name));
     }
-    let has_all = |form: &&str| entries.iter().all(|entry| shapes.field(form).field_name(&entry.name).is_some());
-    all.extend(forms.iter().copied().filter(has_all).map(|form| node.clone().under(form)));
-    let is_named_member =
-        |entry: &Entry| matches!(entry.node.value, Value::Map(_)) && member.field_name(&entry.name).is_none();
-    if member.field_name("name").is_some() && entries.iter().all(is_named_member) {
+    let accepts_all_fields =
+        |variant: &&str| entries.iter().all(|entry| cursor.field(variant).field_name(&entry.name).is_some());
+    candidates.extend(variants.iter().copied().filter(accepts_all_fields).map(|variant| node.clone().under(variant)));
+    let is_named_item =
+        |entry: &Entry| matches!(entry.node.value, Value::Map(_)) && item.field_name(&entry.name).is_none();
+    if item.field_name("name").is_some() && entries.iter().all(is_named_item) {
         let named = entries.iter().cloned().map(|Entry { name, origin, mut node }| {
             node.set_if_absent("name", Node::new(Value::Text(name), origin));
             node
         });
-        all.push(Node::new(Value::List(named.collect()), node.origin.clone()));
+        candidates.push(Node::new(Value::List(named.collect()), node.origin.clone()));
     }
-    all
+    candidates
 }
 
-/// The value as the field that its object cannot do without, as `{ "nodes": 5 }` for a cluster of `5`.
-fn as_required_field(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
+/// Wraps a value in an object as its required field, such as `{ "nodes": 5 }` for a cluster given as `5`.
+fn as_required_field(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
     // A bare number could be meant as any parameter of any distribution.
-    if shapes.types.iter().any(|name| name.starts_with("DistSpec")) {
+    if cursor.types.iter().any(|name| name.starts_with("DistSpec")) {
         return None;
     }
     let name =
-        shapes.with("required").chain(shapes.with("allOf").map(|groups| &groups[0]["oneOf"][0]["required"])).next()?[0]
+        cursor.with("required").chain(cursor.with("allOf").map(|groups| &groups[0]["oneOf"][0]["required"])).next()?[0]
             .as_str()?;
-    let inner = if shapes.is_choice() { as_required_field(node, &shapes.field(name))? } else { node.clone() };
+    let inner = if cursor.is_choice() { as_required_field(node, &cursor.field(name))? } else { node.clone() };
     let mut object = inner.under(name);
-    examples::complete(&mut object, shapes);
+    examples::complete(&mut object, cursor);
     if !matches!(name, "name" | "version" | "at") { Some(object) } else { None }
 }
 
-/// A word as the inner field that allows it, or a quantity as one of the first fields of its object.
-fn as_optional_field(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
-    let names = shapes.fields().map(|(name, _)| name.as_str());
+/// Wraps a keyword in each field that allows it, or a quantity in each of the first two fields of its object.
+fn as_optional_field(node: &Node, cursor: &Shapes<'_>) -> Vec<Node> {
+    let names = cursor.fields().map(|(name, _)| name.as_str());
     match &node.value {
-        _ if ["integer", "string"].iter().any(|kind| shapes.has_type(kind)) => Vec::new(),
-        _ if shapes.is("Membership") && switch_position(node) == Some(false) => {
+        _ if ["integer", "string"].iter().any(|kind| cursor.has_type(kind)) => Vec::new(),
+        _ if cursor.is("Membership") && switch_position(node) == Some(false) => {
             vec![Node::new(Value::Text("never".into()), node.origin.clone()).under("gossip_every")]
         }
-        // Switching one part of an object would not switch the whole.
+        // Toggling one field of an object would not toggle the whole object.
         Value::Text(word) if word == "on" || word == "off" => Vec::new(),
-        // The only weight of a mix would be all of it.
-        _ if shapes.is("Mix") => Vec::new(),
+        // A single weight would make up the whole mix.
+        _ if cursor.is("Mix") => Vec::new(),
         Value::Text(word) if word.starts_with(char::is_alphabetic) => {
-            let mut variants = Vec::new();
+            let mut candidates = Vec::new();
             for name in names {
-                let field = shapes.field(name);
-                let meant = words_meant(word, field.allowed_words()).next();
-                let value = match meant {
+                let field = cursor.field(name);
+                let keyword = words_meant(word, field.allowed_words()).next();
+                let value = match keyword {
                     Some(word) => Some(Node::new(Value::Text(word.into()), node.origin.clone())),
-                    None if shapes.is_choice() => as_optional_field(node, &field).pop(),
+                    None if cursor.is_choice() => as_optional_field(node, &field).pop(),
                     None => None,
                 };
-                variants.extend(value.map(|value| value.under(name)));
+                candidates.extend(value.map(|value| value.under(name)));
             }
-            variants
+            candidates
         }
-        Value::Text(_) | Value::Number(_) if !shapes.is_choice() && shapes.with("required").next().is_none() => {
+        Value::Text(_) | Value::Number(_) if !cursor.is_choice() && cursor.with("required").next().is_none() => {
             names.take(2).map(|name| node.clone().under(name)).collect()
         }
         _ => Vec::new(),
     }
 }
 
-/// The allowed words that are synonyms of `text`, or begin with it, as `cassandra-4.1` does with `cassandra`.
+/// Returns the allowed keywords that are synonyms of `text` or start with it, such as `cassandra-4.1` for `cassandra`.
 fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
     let text = text.to_lowercase();
     allowed.filter(move |word| {
@@ -145,8 +149,8 @@ fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl I
     })
 }
 
-/// An object that names its form in a field, or has a field `enabled`, as this format writes it.
-pub(super) fn untagged(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
+/// Converts an object that has a tag field or an `enabled` field to the notation of this format.
+pub(super) fn untagged(node: &Node, cursor: &Shapes<'_>) -> Option<Node> {
     let Value::Map(entries) = &node.value else { return None };
     let object = |entries| Node::new(Value::Map(entries), node.origin.clone());
     let without = |name: &str| entries.iter().filter(|entry| entry.name != name).cloned().collect::<Vec<_>>();
@@ -158,18 +162,19 @@ pub(super) fn untagged(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
         });
     }
     let (tag, text) = TAGS.iter().find_map(|tag| Some((tag, node.get(tag)?.as_text()?)))?;
-    let form = shapes.field_name(text).or_else(|| synonyms(text).find_map(|synonym| shapes.field_name(synonym)))?;
-    let (outer, inner) = without(tag).into_iter().partition(|entry| shapes.field_name(&entry.name).is_some());
+    let variant = cursor.field_name(text).or_else(|| synonyms(text).find_map(|synonym| cursor.field_name(synonym)))?;
+    let (outer, inner) = without(tag).into_iter().partition(|entry| cursor.field_name(&entry.name).is_some());
     let mut outer = object(outer);
-    outer.set_if_absent(form, object(inner));
+    outer.set_if_absent(variant, object(inner));
     Some(outer)
 }
 
-/// A field such as `"timeoutMs": 50` as `"timeout": "50ms"`.
+/// Converts a field name to snake case and moves its unit into the value: `"timeoutMs": 50` becomes
+/// `"timeout": "50ms"`.
 pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
     let mut snake = String::new();
-    for (before, letter) in " ".chars().chain(name.chars()).zip(name.chars().take(200)) {
-        if before.is_lowercase() && letter.is_uppercase() {
+    for (previous, letter) in " ".chars().chain(name.chars()).zip(name.chars().take(200)) {
+        if previous.is_lowercase() && letter.is_uppercase() {
             snake.push('_');
         }
         snake.push(if letter == '-' { '_' } else { letter.to_ascii_lowercase() });
@@ -184,34 +189,34 @@ pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
     (snake, node.clone())
 }
 
-/// A list that stands directly in `sweep`, as the short form of an axis.
-pub(super) fn as_axis(root: &Shapes<'_>, above: &[String], name: &str, values: &Node) -> Option<Node> {
-    if above != ["sweep"] || !matches!(values.value, Value::List(_)) {
+/// Converts a list placed directly in `sweep` to the short form of an axis.
+pub(super) fn as_axis(root: &Shapes<'_>, parent: &[String], name: &str, values: &Node) -> Option<Node> {
+    if parent != ["sweep"] || !matches!(values.value, Value::List(_)) {
         return None;
     }
-    let elsewhere = || Some(places::meant(root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
-    let path = long_path(name).contains('.').then(|| name.into()).or_else(elsewhere)?;
+    let suggested_path = || Some(places::meant(root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
+    let path = long_path(name).contains('.').then(|| name.into()).or_else(suggested_path)?;
     Some(values.clone().under(&path))
 }
 
-/// Regions that count their own nodes, as `{ "us": 3 }` or `[{ "name": "us", "nodes": 3 }]`.
-pub(super) fn regions_with_nodes(tree: &Node, steps: &[String]) -> Option<Mend> {
-    let from = steps.get(..2).filter(|path| *path == ["cluster", "regions"])?;
+/// Fixes regions that specify their own node counts, such as `{ "us": 3 }` or `[{ "name": "us", "nodes": 3 }]`.
+pub(super) fn regions_with_nodes(tree: &Node, error_path: &[String]) -> Option<Mend> {
+    let from = error_path.get(..2).filter(|path| *path == ["cluster", "regions"])?;
     let cluster = tree.get("cluster")?;
     let regions = cluster.get("regions")?;
     let count = |region: &Json| region.as_u64().or(region["nodes"].as_u64());
     let counts: Vec<(Json, u64)> = match regions.to_json() {
-        Json::Object(all) => {
-            all.iter().map(|(name, member)| Some((json!(name), count(member)?))).collect::<Option<_>>()?
+        Json::Object(entries) => {
+            entries.iter().map(|(name, entry)| Some((json!(name), count(entry)?))).collect::<Option<_>>()?
         }
-        all => all
+        entries => entries
             .as_array()?
             .iter()
-            .map(|member| Some((member["name"].clone(), count(member)?)))
+            .map(|entry| Some((entry["name"].clone(), count(entry)?)))
             .collect::<Option<_>>()?,
     };
     let mut value = json!({ "regions": Json::from_iter(counts.iter().map(|(name, _)| name.clone())) });
-    // A plain count of nodes would be dealt out evenly, so uneven counts need a list.
+    // A plain node count would be distributed evenly, so uneven counts need a list.
     if counts.iter().any(|(_, count)| *count != counts[0].1) {
         value["nodes"] =
             counts.iter().map(|(name, count)| json!({ "name": name, "count": count, "region": name })).collect();

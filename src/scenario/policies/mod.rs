@@ -1,4 +1,4 @@
-//! The policies of a user's program, and how a scenario's names for them are resolved.
+//! Registers the custom policies of a user's program, and resolves the names by which scenarios refer to them.
 
 mod parameters;
 
@@ -29,9 +29,9 @@ type Constructor<T> = Arc<dyn Fn(&mut Parameters) -> Box<T> + Send + Sync>;
 /// The policies of one kind, by name.
 pub(super) struct Registry<T: ?Sized>(BTreeMap<String, Constructor<T>>);
 
-/// Your own policies, each under a name that scenarios write as `"policy:NAME"`.
+/// A set of custom policies, each registered under a name that scenarios write as `"policy:NAME"`.
 ///
-/// Give them to a [`Scenario`](crate::Scenario::policies), or run the whole command line with them.
+/// Pass them to a [`Scenario`](crate::Scenario::policies), or run the whole command line with them.
 #[derive(Clone)]
 pub struct Policies {
     program: String,
@@ -45,8 +45,9 @@ pub struct Policies {
 impl Policies {
     /// Creates an empty set of policies.
     ///
-    /// `program` is the name of your program in the commands that repeat a run. `code` is the source of your policies, or any
-    /// text that changes with it: results record its hash, so that runs of different code are never joined or reused.
+    /// `program` is the name of your program in the commands that reproduce a run. `code` is the source of your
+    /// policies,
+    /// or any text that changes with it. Results record its hash, so runs of different code are never merged or reused.
     pub fn new(program: &str, code: &str) -> Policies {
         Policies {
             program: program.into(),
@@ -58,10 +59,12 @@ impl Policies {
         }
     }
 
-    /// Adds a policy for `cluster.reads.order`. `new` makes each instance, and one more to check the parameters.
+    /// Registers a policy for `cluster.reads.order`.
+    ///
+    /// `new` is called for each instance, and once more to validate the parameters.
     ///
     /// # Panics
-    /// If the name is taken, or is not a letter followed by letters, digits, `_` and `-`.
+    /// Panics if the name is taken, or is not a letter followed by letters, digits, `_` and `-`.
     pub fn replica_selection<P: ReplicaSelection + 'static>(
         mut self,
         name: &str,
@@ -71,8 +74,9 @@ impl Policies {
         self
     }
 
-    /// Adds a policy for the `levels` of a group of clients, as [`replica_selection`](Policies::replica_selection) does
-    /// for reads.
+    /// Registers a policy for the `levels` of a client group. See [`replica_selection`](Policies::replica_selection)
+    /// for
+    /// details.
     pub fn levels<P: Levels + 'static>(
         mut self,
         name: &str,
@@ -82,7 +86,7 @@ impl Policies {
         self
     }
 
-    /// Adds a policy for `cluster.detector`, as [`replica_selection`](Policies::replica_selection) does for reads.
+    /// Registers a policy for `cluster.detector`. See [`replica_selection`](Policies::replica_selection) for details.
     pub fn failure_detector<P: FailureDetector + 'static>(
         mut self,
         name: &str,
@@ -92,8 +96,8 @@ impl Policies {
         self
     }
 
-    /// Adds a policy for the `merge` of a set or of a scripted update, as
-    /// [`replica_selection`](Policies::replica_selection) does for reads.
+    /// Registers a policy for the `merge` of a set or of a scripted update. See
+    /// [`replica_selection`](Policies::replica_selection) for details.
     pub fn merge<P: Merge + 'static>(
         mut self,
         name: &str,
@@ -108,12 +112,12 @@ impl Policies {
         command.replacen(PROGRAM, &self.program, 1)
     }
 
-    /// Checks the policies that a setting names, and records their hashes.
+    /// Validates the policies that a setting uses, and records their hashes.
     pub(super) fn check(&self, spec: &Spec, tree: &Node, hashes: &mut BTreeMap<String, u128>, cx: &mut Errors) {
-        let mut uses = Uses { code: self.code, tree, hashes, cx };
+        let mut validator = Uses { code: self.code, tree, hashes, cx };
         let cluster = &spec.cluster;
-        uses.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
-        uses.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
+        validator.check("cluster.reads.order", &self.selections, &cluster.order_policy, |_| None);
+        validator.check("cluster.detector", &self.detectors, &cluster.detector_policy, |detector| {
             let is_valid = (1..=u128::from(Span::MAX.0)).contains(&detector.period().as_nanos());
             if is_valid {
                 return None;
@@ -121,16 +125,21 @@ impl Policies {
             Some("its period must be longer than 0s, and at most 292 years")
         });
         for group in &spec.clients {
-            uses.check(&format!("clients.{}.data.set.merge", group.name), &self.merges, &group.merge_policy, |_| None);
-            let by = group.levels.as_ref().map(|levels| levels.by.clone());
-            uses.check(&format!("clients.{}.levels.by", group.name), &self.levels, &by, |_| None);
+            validator.check(
+                &format!("clients.{}.data.set.merge", group.name),
+                &self.merges,
+                &group.merge_policy,
+                |_| None,
+            );
+            let policy = group.levels.as_ref().map(|levels| levels.by.clone());
+            validator.check(&format!("clients.{}.levels.by", group.name), &self.levels, &policy, |_| None);
         }
         let Some(Value::List(steps)) = tree.get("script").map(|script| &script.value) else { return };
         let steps = steps.iter().enumerate().filter(|(_, step)| step.value != Value::Null);
-        for (step, (number, node)) in spec.script.iter().zip(steps) {
+        for (step, (index, node)) in spec.script.iter().zip(steps) {
             if let Action::Update(update) = &step.action {
-                let path = format!("script.{}.update.merge", member_name(number, node));
-                uses.check(&path, &self.merges, &update.merge_policy, |_| None);
+                let path = format!("script.{}.update.merge", member_name(index, node));
+                validator.check(&path, &self.merges, &update.merge_policy, |_| None);
             }
         }
     }
@@ -158,15 +167,17 @@ impl<T: ?Sized + 'static> Registry<T> {
         self.0.keys().map(String::as_str)
     }
 
-    /// The policy for a run; `None` if there is none of this name.
+    /// Returns the plugin that constructs `policy` in a run, or `None` if no policy has its name.
     pub(super) fn plugin(&self, policy: &NamedPolicy) -> Option<Plugin<T>> {
         let new = Arc::clone(self.0.get(&policy.name.0)?);
-        let given = policy.parameters.clone();
-        Some(Plugin::new(&policy.name, &given.encode().to_string(), move || new(&mut Parameters::new(&given))))
+        let parameters = policy.parameters.clone();
+        Some(Plugin::new(&policy.name, &parameters.encode().to_string(), move || {
+            new(&mut Parameters::new(&parameters))
+        }))
     }
 }
 
-/// The context for checking the policies that one setting uses.
+/// Validates the policies that one setting uses.
 struct Uses<'a> {
     code: u128,
     tree: &'a Node,
@@ -175,13 +186,13 @@ struct Uses<'a> {
 }
 
 impl Uses<'_> {
-    /// Checks one use of a policy. `fault` returns the error in an instance, if any.
+    /// Validates one use of a policy. `validate` returns the error in an instance, if any.
     fn check<T: ?Sized + 'static>(
         &mut self,
         path: &str,
         registry: &Registry<T>,
         policy: &Option<NamedPolicy>,
-        fault: impl Fn(&T) -> Option<&'static str>,
+        validate: impl Fn(&T) -> Option<&'static str>,
     ) {
         let Some(policy @ NamedPolicy { name, .. }) = policy else { return };
         let Some(new) = registry.0.get(&name.0) else {
@@ -196,8 +207,8 @@ impl Uses<'_> {
         };
         self.hashes.insert(format!("{HASH_PREFIX}{name}"), self.code);
         let mut parameters = Parameters::new(&policy.parameters);
-        match catch_policy_panic(name, || fault(&new(&mut parameters))) {
-            Ok(fault) => fault.into_iter().for_each(|fault| self.cx.error_in(self.tree, path, fault)),
+        match catch_policy_panic(name, || validate(&new(&mut parameters))) {
+            Ok(error) => error.into_iter().for_each(|error| self.cx.error_in(self.tree, path, error)),
             Err(panic) => return self.cx.error_in(self.tree, path, panic),
         }
         for (parameter, problem) in parameters.problems() {

@@ -1,4 +1,4 @@
-//! The parameters of a policy, as its constructor reads them.
+//! Typed access to the parameters of a policy, for its constructor.
 
 use core::time::Duration;
 
@@ -7,10 +7,10 @@ use crate::scenario::decode::Decode;
 use crate::scenario::errors::{Errors, suggestion};
 use crate::scenario::spec::{Map, Scalar};
 
-/// The parameters that a scenario gives a policy: `{"policy:NAME": {"weight": 0.5}}`.
+/// The parameters that a scenario passes to a policy: `{"policy:NAME": {"weight": 0.5}}`.
 ///
-/// Each getter takes a default for a parameter that is left out. A value of the wrong type, and a parameter that the
-/// constructor does not read, are errors of the scenario.
+/// Each getter takes a default for a missing parameter. A value of the wrong type, or a parameter that the constructor
+/// does not read, is reported as an error in the scenario.
 #[derive(Debug)]
 pub struct Parameters {
     given: Map<Scalar>,
@@ -22,9 +22,9 @@ pub struct Parameters {
 impl Parameters {
     /// Reads a number, which may be negative or a percentage.
     pub fn number(&mut self, name: &str, default: f64) -> f64 {
-        let written =
+        let literal =
             self.given.get(name).and_then(|value| if let Scalar::Number(text) = value { Some(text) } else { None });
-        match written.and_then(|text| text.parse::<f64>().ok()).filter(|number| number.is_finite()) {
+        match literal.and_then(|text| text.parse::<f64>().ok()).filter(|number| number.is_finite()) {
             Some(number) => {
                 self.read.push(name.into());
                 number
@@ -33,7 +33,7 @@ impl Parameters {
         }
     }
 
-    /// Reads a whole number, at least 0.
+    /// Reads a non-negative integer.
     pub fn count(&mut self, name: &str, default: u32) -> u32 {
         self.get(name).unwrap_or(default)
     }
@@ -53,13 +53,13 @@ impl Parameters {
         self.get(name).unwrap_or_else(|| default.into())
     }
 
-    /// Returns all parameters as a JSON object, for a constructor that checks them itself.
+    /// Returns all parameters as a JSON object, for a constructor that validates them itself.
     pub fn json(&mut self) -> String {
         self.read.extend(self.given.names().map(String::from));
         self.given.encode().to_string()
     }
 
-    /// Makes a parameter an error of the scenario, with a reason such as "must be at most 1".
+    /// Reports a parameter as an error in the scenario, with a reason such as "must be at most 1".
     pub fn reject(&mut self, name: &str, reason: &str) {
         self.problems.push((name.into(), reason.into()));
     }
@@ -78,7 +78,7 @@ impl Parameters {
         value
     }
 
-    /// What is wrong with each parameter, once the constructor has run.
+    /// Returns all errors, including one for each unread parameter. Call this after the constructor has run.
     pub(super) fn problems(mut self) -> Vec<(String, String)> {
         for name in self.given.names().filter(|name| self.read.iter().all(|read| read != name)) {
             let hint = suggestion(name, self.read.iter().map(String::as_str));

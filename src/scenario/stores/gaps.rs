@@ -12,7 +12,7 @@ use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{Deletes, Hedge, JoinMode};
 use crate::protocol::disk::DiskFate;
-use crate::protocol::level::Scope as Of;
+use crate::protocol::level::Scope as LevelScope;
 use crate::scenario::decode::Decode;
 use crate::scenario::effects::Timeline;
 use crate::scenario::levels::Demands;
@@ -164,7 +164,7 @@ const GAPS: &[Gap] = &[
     gap(
         SCYLLADB,
         Sign::Scenario(|spec| {
-            Demands::from_spec(spec, &NameTable::of(spec)).reads.iter().any(|read| read.has(Of::EachRegion))
+            Demands::from_spec(spec, &NameTable::of(spec)).reads.iter().any(|read| read.has(LevelScope::EachRegion))
         }),
         "reads at `each_quorum` are refused; here they are served",
     ),
@@ -211,7 +211,7 @@ const GAPS: &[Gap] = &[
                 .node
                 .coordination
                 .max_siblings
-                .is_some_and(|most| number(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(most))
+                .is_some_and(|max| number(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(max))
         }),
         "every vnode counts siblings when it stores a put; here only the coordinator does, before its queue, so a backlog makes too many",
     ),
@@ -307,7 +307,7 @@ fn number(run: &Measured, metric: Metric) -> f64 {
     run.value(&metric, &Scope::default()).number().unwrap_or(0.0)
 }
 
-/// The operations that failed because time ran out, and not because their connection closed.
+/// Returns the number of operations that timed out, excluding those that failed because their connection closed.
 fn timeouts(run: &Measured, op: MetricOp) -> f64 {
     let stats = run.stats(&Scope::default());
     let closed = match op {
@@ -319,7 +319,7 @@ fn timeouts(run: &Measured, op: MetricOp) -> f64 {
     number(run, Metric::Failures(op, FailureReason::Timeout)) - closed as f64 * sample
 }
 
-/// A driver that gives up first never sees the coordinator's timeout.
+/// Returns whether clients may have seen reads time out at the coordinator. A driver that gives up first never does.
 fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     let outwaits_coordinator = config.groups.iter().any(|group| {
         let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
@@ -338,7 +338,7 @@ fn skews_past_timeout(spec: &Spec) -> bool {
     any_action(spec, |action| matches!(action, Action::Skew(skew) if skew.by.0.unsigned_abs() >= timeout.0))
 }
 
-/// Whether a driver may have reached its limit of requests in flight: at a silent node, or on average by Little's law.
+/// Returns whether a driver may have reached its in-flight limit: at a silent node, or on average by Little's law.
 fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
     const IN_FLIGHT_MAX: f64 = 1_024.0;
     let has_limit = config.groups.iter().any(|group| group.driver.unresponsive_limits.max_in_flight.is_some());
@@ -348,8 +348,8 @@ fn fills_connections(config: &RunConfig, run: &Measured) -> bool {
         || number(run, Metric::Rate(MetricOp::Ops)) * latency_s > IN_FLIGHT_MAX * connections
 }
 
-/// Whether gets that wait for their last replica could occupy half of a node's request slots, by Little's law. Source:
-/// `riak_kv_get_fsm`, which ends after `waiting_read_repair`.
+/// Returns whether gets that wait for their last replica could occupy half of a node's request slots, by Little's law.
+/// Source: `riak_kv_get_fsm`, which ends after `waiting_read_repair`.
 fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
     let Some(limit) = config.node.coordination.admission.limit else { return false };
     let end = run.end();
@@ -371,32 +371,33 @@ fn delays_answers(config: &RunConfig, step: u32) -> bool {
     }
 }
 
-/// Whether a crash began during a membership change that did not fail.
+/// Returns whether a crash began during a membership change that did not fail.
 fn membership_change_survives_crash(config: &RunConfig, run: &Measured) -> bool {
     let end = run.end();
     let is_crash = |step: u32| matches!(config.steps[step as usize].action, RunAction::Fault(Fault::Crash { .. }));
     let crashes = || end.faults.iter().filter(|fault| is_crash(fault.step));
-    let mut moves = end.moves.iter().filter(|moved| !end.failed_joins.contains(&moved.step));
-    moves.any(|moved| crashes().any(|crash| moved.from < crash.from && moved.to.is_none_or(|to| crash.from < to)))
+    let mut moves = end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step));
+    moves.any(|change| crashes().any(|crash| change.from < crash.from && change.to.is_none_or(|to| crash.from < to)))
 }
 
-/// The nodes that the script or chaos may join.
+/// Returns the nodes that may join through the script or chaos.
 fn joiners<'a>(spec: &'a Spec, name_table: &'a NameTable) -> impl Iterator<Item = &'a NodeInfo> {
-    let are_drawn = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
+    let has_random_joins = spec.chaos.as_ref().is_some_and(|chaos| chaos.join.as_on().is_some());
     let scripted = spec.script.iter().filter_map(|step| match &step.action {
         Action::Join(join) => Some(&name_table.nodes[name_table.node(&join.node)?]),
         _ => None,
     });
-    scripted.chain(name_table.nodes.iter().filter(move |node| are_drawn && !node.member))
+    scripted.chain(name_table.nodes.iter().filter(move |node| has_random_joins && !node.member))
 }
 
-/// Source: `StorageService.shouldBootstrap`.
+/// Returns whether a seed node may join with data. Source: `StorageService.shouldBootstrap`.
 fn seed_joins(spec: &Spec) -> bool {
     let is_seed = |node: &NodeInfo| spec.cluster.membership.seeds.iter().flatten().any(|seed| seed.0 == node.name);
     spec.cluster.transfer.joins == JoinMode::WithData && joiners(spec, &NameTable::of(spec)).any(is_seed)
 }
 
-/// Source: `TokenAllocation.createStrategy`, which lets the first node of a new rack pass.
+/// Returns whether a joining node needs allocated tokens in a region with two racks. Source:
+/// `TokenAllocation.createStrategy`, which exempts the first node of a new rack.
 fn allocates_in_two_racks(spec: &Spec) -> bool {
     let name_table = NameTable::of(spec);
     let is_refused = |joiner: &NodeInfo| {
@@ -412,11 +413,11 @@ fn any_disk_error(config: &RunConfig) -> bool {
     config.steps.iter().any(|step| matches!(step.action, RunAction::Fault(Fault::DiskError { .. })))
 }
 
-/// Whether a cut names clients, and requests have timed out.
+/// Returns whether a network partition includes clients, and requests have timed out.
 fn cuts_off_clients(config: &RunConfig, run: &Measured) -> bool {
-    let is_it =
+    let is_client_cut =
         |action: &RunAction| matches!(action, RunAction::Fault(Fault::Cut(cuts)) if cuts.iter().any(names_clients));
-    config.steps.iter().any(|step| is_it(&step.action)) && timeouts(run, MetricOp::Ops) > 0.0
+    config.steps.iter().any(|step| is_client_cut(&step.action)) && timeouts(run, MetricOp::Ops) > 0.0
 }
 
 fn names_clients(cut: &CutSpec) -> bool {
@@ -426,13 +427,13 @@ fn names_clients(cut: &CutSpec) -> bool {
     }
 }
 
-/// Whether a node may restart after a scripted crash whose effect on the disk satisfies `is_it`.
-fn restarts_after(spec: &Spec, is_it: impl Fn(DiskFate) -> bool) -> bool {
+/// Returns whether a node may restart after a scripted crash whose effect on the disk satisfies `predicate`.
+fn restarts_after(spec: &Spec, predicate: impl Fn(DiskFate) -> bool) -> bool {
     let name_table = NameTable::of(spec);
     let timeline = Timeline::of(spec, &name_table);
     let mut steps = spec.script.iter().enumerate();
     steps
-        .any(|(at, step)| matches!(&step.action, Action::Crash(crash) if is_it(crash.disk) && timeline.may_restart(at)))
+        .any(|(index, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(index)))
 }
 
 fn restarts_without_disk(spec: &Spec) -> bool {
@@ -469,7 +470,7 @@ impl Store {
         self.encode().as_str().expect("a store is a word").to_string()
     }
 
-    /// The store's name as its makers write it.
+    /// Returns the store's official name.
     fn title(self) -> &'static str {
         match self {
             Cassandra41 => "Cassandra 4.1",
@@ -479,24 +480,24 @@ impl Store {
         }
     }
 
-    fn notices(self, is_reached: impl Fn(&Sign) -> bool) -> Vec<String> {
-        let reached = GAPS.iter().filter(|gap| gap.stores.contains(&self) && is_reached(&gap.sign));
-        reached.map(|gap| format!("differs from {}: {}", self.title(), gap.what)).collect()
+    fn notices(self, applies: impl Fn(&Sign) -> bool) -> Vec<String> {
+        let gaps = GAPS.iter().filter(|gap| gap.stores.contains(&self) && applies(&gap.sign));
+        gaps.map(|gap| format!("differs from {}: {}", self.title(), gap.what)).collect()
     }
 
-    /// A notice for each gap that a scenario reaches.
+    /// Returns a notice for each gap that affects a scenario.
     pub(crate) fn gaps_of_scenario(self, spec: &Spec) -> Vec<String> {
-        self.notices(|sign| matches!(sign, Sign::Scenario(is_reached) if is_reached(spec)))
+        self.notices(|trigger| matches!(trigger, Sign::Scenario(applies) if applies(spec)))
     }
 
-    /// A notice for each gap in the model of a store that a run reaches; empty if the run models no store.
+    /// Returns a notice for each gap that affects a run, or none if the run models no store.
     pub(crate) fn gaps_of_run(config: &RunConfig, run: &Measured) -> Vec<String> {
         let store = Store::ALL.into_iter().find(|store| config.store == Some(store.name()));
-        let is_reached = |sign: &Sign| matches!(sign, Sign::Run(is_reached) if is_reached(config, run));
-        store.map_or_else(Vec::new, |store| store.notices(is_reached))
+        let applies = |trigger: &Sign| matches!(trigger, Sign::Run(applies) if applies(config, run));
+        store.map_or_else(Vec::new, |store| store.notices(applies))
     }
 
-    /// The table of docs/reference/gaps.md.
+    /// Renders the table in docs/reference/gaps.md.
     pub fn table_of_gaps() -> String {
         let row = |gap: &Gap| {
             let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];

@@ -1,6 +1,6 @@
 //! The defaults of real stores, which `"store"` merges into a scenario before it is decoded.
 //!
-//! Each store's defaults are a fragment of a scenario. A fragment changes only to correct a mistake; another release of
+//! Each store's defaults are a fragment of a scenario. A fragment changes only to correct an error; a new release of
 //! the store gets a new name. No lower layer depends on the name of a store.
 
 mod gaps;
@@ -13,7 +13,7 @@ use crate::kernel::time::Span;
 use crate::protocol::config::Hedge;
 
 words! {
-    /// A store whose defaults a scenario takes.
+    /// A real store whose default settings the scenario uses.
     pub enum Store {
         /// Apache Cassandra 4.1 with its Java driver.
         Cassandra41 = "cassandra-4.1",
@@ -51,14 +51,14 @@ impl Decode for WrittenStore {
     }
 }
 
-/// Fields whose value is one of several forms. Another form replaces the store's.
+/// The fields whose value is one of several variants. A different variant replaces the store's, instead of merging.
 const CHOICES: [&str; 7] = ["ring", "versioning", "order", "detector", "deletes", "routing", "failures_known"];
 
 impl Store {
     /// All stores.
     pub const ALL: [Store; 4] = [Store::Cassandra41, Store::Cassandra50, Store::ScyllaDb6, Store::Riak3];
 
-    /// The store's defaults: `cluster`, `network`, and under `clients` the defaults of every group.
+    /// Returns the store's defaults for `cluster`, `network` and, under `clients`, every client group.
     pub fn defaults(self) -> serde_json::Value {
         let text = match self {
             Store::Cassandra41 | Store::Cassandra50 => include_str!("cassandra-4.1.json"),
@@ -73,7 +73,7 @@ impl Store {
         defaults
     }
 
-    /// [`Store::defaults`], parsed once: every setting and every `--set` needs them.
+    /// Returns [`Store::defaults`], parsed only once because every setting and every `--set` needs them.
     #[expect(clippy::disallowed_types, reason = "they are constants, not state")]
     pub(super) fn shared_defaults(self) -> &'static serde_json::Value {
         use std::sync::OnceLock;
@@ -81,7 +81,7 @@ impl Store {
         ALL[self as usize].get_or_init(|| self.defaults())
     }
 
-    /// The store's defaults in `cluster` for variants that apply only if a file chooses them.
+    /// Returns the store's `cluster` defaults for variants that apply only if a file chooses them.
     fn other_forms(self) -> serde_json::Value {
         match self {
             // `riak_object:update` merges the clocks, and `small_vclock` keeps 50 entries.
@@ -92,14 +92,14 @@ impl Store {
         }
     }
 
-    /// The store that a tree names, if the name is valid.
+    /// Returns the store that a tree names, if the name is valid.
     pub fn from_tree(tree: &Node) -> Option<Store> {
         Store::decode(tree.get("store")?, &mut Errors::default())
     }
 }
 
-/// The tree with `store` replaced by that store's defaults; `None` if it names no store. The defaults get the source
-/// location of `store`.
+/// Returns the tree with `store` replaced by that store's defaults, or `None` if it names no store. The defaults get
+/// the source location of `store`.
 pub fn expanded(tree: &Node) -> Option<Node> {
     let store = Store::from_tree(tree)?;
     let origin = &tree.get("store")?.origin;
@@ -125,12 +125,12 @@ pub fn expanded(tree: &Node) -> Option<Node> {
                 }
             }
             ("network", Some(network), Value::Map(_) | Value::Null) => merge_defaults(node, network, name),
-            ("clients", Some(group), Value::List(groups)) => {
-                for written in groups.iter_mut().filter(|written| written.value != Value::Null) {
+            ("clients", Some(group_defaults), Value::List(groups)) => {
+                for group_node in groups.iter_mut().filter(|group_node| group_node.value != Value::Null) {
                     if store != Store::Riak3 {
-                        take_timeout_of_driver(written);
+                        take_timeout_of_driver(group_node);
                     }
-                    merge_defaults(written, group, name);
+                    merge_defaults(group_node, group_defaults, name);
                 }
             }
             _ => {}
@@ -139,7 +139,7 @@ pub fn expanded(tree: &Node) -> Option<Node> {
     Some(tree)
 }
 
-/// A group that names its driver waits as long as that driver does.
+/// Defaults the timeout of a group that names its driver to that driver's timeout.
 fn take_timeout_of_driver(group: &mut Node) -> Option<()> {
     let driver = group.get("failures_known")?.get("by_effects")?.get("driver")?;
     let timeout = DriverKind::decode(driver, &mut Errors::default())?.timeout()?;
@@ -148,7 +148,8 @@ fn take_timeout_of_driver(group: &mut Node) -> Option<()> {
     Some(())
 }
 
-/// With Bitcask, Riak then has no use for the old object (`riak_kv_vnode:prepare_put`).
+/// Disables reads before writes under last write wins, where Riak with Bitcask does not need the old object
+/// (`riak_kv_vnode:prepare_put`).
 fn write_blindly_if_last_write_wins(cluster: &mut Node) {
     let Some(versioning) = cluster.get("versioning") else { return };
     if versioning.as_text() == Some("last_write_wins") || versioning.get("last_write_wins").is_some() {
@@ -158,7 +159,8 @@ fn write_blindly_if_last_write_wins(cluster: &mut Node) {
     }
 }
 
-/// Cassandra computes the delay of speculative retries once in each read timeout (`CassandraDaemon.setup`).
+/// Defaults the hedge's refresh interval to the read timeout, which is how often Cassandra recomputes the delay of
+/// speculative retries (`CassandraDaemon.setup`).
 fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
     let timeouts = cluster.get("coordination")?.get("timeout")?;
     let timeout = Span::decode(timeouts.get("get").unwrap_or(timeouts), &mut Errors::default())?;
@@ -176,26 +178,26 @@ fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
 
 /// Fills in the parts that a field's value omits. Objects are merged field by field; any other value from the file is
 /// kept.
-fn merge_defaults(written: &mut Node, default: &Node, field: &str) {
+fn merge_defaults(node: &mut Node, default: &Node, field: &str) {
     let defaults = if let Value::Map(defaults) = &default.value { &defaults[..] } else { &[] };
-    let form = if CHOICES.contains(&field) { defaults.first().map(|form| form.name.as_str()) } else { None };
-    let is_bare = |text: &str| form.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
+    let variant = if CHOICES.contains(&field) { defaults.first().map(|variant| variant.name.as_str()) } else { None };
+    let is_shorthand = |text: &str| variant.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
     // Such a store schedules no repairs by default. `"off"` only confirms that, so the store's settings still apply to
     // repair steps.
     if field == "anti_entropy" && default.get("every").and_then(Node::as_text) == Some("never") {
-        return merge_repair_defaults(written, default);
+        return merge_repair_defaults(node, default);
     }
-    match &mut written.value {
-        Value::Null => *written = default.clone(),
-        Value::Text(text) if is_bare(text) => *written = default.clone(),
-        Value::Bool(true) if is_bare("on") => *written = default.clone(),
-        Value::Map(entries) if form.is_none_or(|form| entries.iter().any(|entry| entry.name == form)) => {
-            // A number of partitions for each node excludes one for the ring.
-            let has_partitions = entries.iter().any(|entry| entry.name == "per_node");
+    match &mut node.value {
+        Value::Null => *node = default.clone(),
+        Value::Text(text) if is_shorthand(text) => *node = default.clone(),
+        Value::Bool(true) if is_shorthand("on") => *node = default.clone(),
+        Value::Map(entries) if variant.is_none_or(|variant| entries.iter().any(|entry| entry.name == variant)) => {
+            // A per-node partition count excludes a ring-wide one.
+            let has_per_node = entries.iter().any(|entry| entry.name == "per_node");
             for default in defaults {
                 match entries.iter_mut().find(|entry| entry.name == default.name) {
                     Some(entry) => merge_defaults(&mut entry.node, &default.node, &default.name),
-                    None if default.name == "partitions" && has_partitions => {}
+                    None if default.name == "partitions" && has_per_node => {}
                     None => entries.push(default.clone()),
                 }
             }
@@ -206,20 +208,20 @@ fn merge_defaults(written: &mut Node, default: &Node, field: &str) {
 
 /// Fills in the anti-entropy defaults of a store without scheduled repairs. A file that switches repairs on does not
 /// inherit the store's `every`.
-fn merge_repair_defaults(written: &mut Node, default: &Node) {
-    let is = |word: &str, flag| {
-        written.as_text().is_some_and(|text| text.eq_ignore_ascii_case(word)) || written.value == Value::Bool(flag)
+fn merge_repair_defaults(node: &mut Node, default: &Node) {
+    let is_set_to = |word: &str, flag| {
+        node.as_text().is_some_and(|text| text.eq_ignore_ascii_case(word)) || node.value == Value::Bool(flag)
     };
-    if written.value == Value::Null || is("off", false) {
-        *written = default.clone();
+    if node.value == Value::Null || is_set_to("off", false) {
+        *node = default.clone();
         return;
     }
-    if is("on", true) {
-        written.value = Value::Map(Vec::new());
+    if is_set_to("on", true) {
+        node.value = Value::Map(Vec::new());
     }
     let mut rest = default.clone();
     if let Value::Map(entries) = &mut rest.value {
         entries.retain(|entry| entry.name != "every");
     }
-    merge_defaults(written, &rest, "anti_entropy");
+    merge_defaults(node, &rest, "anti_entropy");
 }

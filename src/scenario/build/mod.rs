@@ -334,18 +334,18 @@ impl<'a> Builder<'a> {
             };
             let path = if index < script_steps { format!("script.{index}") } else { "chaos".into() };
             for node in nodes {
-                let (crashes, data_losses) = &mut counts[node.index()];
+                let (crashes, losses) = &mut counts[node.index()];
                 *crashes += incarnations;
-                *data_losses += identities;
+                *losses += identities;
                 let crashes = *crashes;
-                let data_losses = *data_losses;
+                let losses = *losses;
                 let name = &self.name_table.nodes[node.index()].name;
                 let reason = if crashes >= u64::from(INCARNATIONS_MAX) {
                     format!("{name} crashes {crashes} times (allowed fewer than {INCARNATIONS_MAX})")
-                } else if data_losses >= u64::from(ActorId::EPOCHS_MAX) {
+                } else if losses >= u64::from(ActorId::EPOCHS_MAX) {
                     let max = ActorId::EPOCHS_MAX;
                     format!(
-                        "{name} loses data {data_losses} times, and each time takes a new identity (allowed fewer than {max})"
+                        "{name} loses data {losses} times, and each time takes a new identity (allowed fewer than {max})"
                     )
                 } else {
                     continue;

@@ -130,12 +130,12 @@ impl Builder<'_> {
                 time(rtt)
             ));
         }
-        if let Some(peer_timeout) = self.spec.cluster.coordination.peer_timeout.0
+        if let Some(timeout) = self.spec.cluster.coordination.peer_timeout.0
             && let Some((rtt, from, to)) = longest
-            && peer_timeout.0 <= rtt
+            && timeout.0 <= rtt
         {
             notices.push(format!(
-                "cluster.coordination.peer_timeout: {peer_timeout} is shorter than the round trip from {} to {} ({}), so remote \
+                "cluster.coordination.peer_timeout: {timeout} is shorter than the round trip from {} to {} ({}), so remote \
                  replicas will time out (try {})",
                 name(from),
                 name(to),

@@ -432,8 +432,9 @@ fn restarts_after(spec: &Spec, predicate: impl Fn(DiskFate) -> bool) -> bool {
     let name_table = NameTable::of(spec);
     let timeline = Timeline::of(spec, &name_table);
     let mut steps = spec.script.iter().enumerate();
-    steps
-        .any(|(index, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(index)))
+    steps.any(
+        |(i, step)| matches!(&step.action, Action::Crash(crash) if predicate(crash.disk) && timeline.may_restart(i)),
+    )
 }
 
 fn restarts_without_disk(spec: &Spec) -> bool {

@@ -1,4 +1,4 @@
-//! Each harm is counted once, and every command reports that count.
+//! Tests that each harm is counted once, and that `run`, `sweep`, `check` and `compare` report the same count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, copy, folder, printed, read, root};
 
-/// The key of each harm, its row in a comparison, and how the names of its metrics begin.
+/// For each harm: its key, its row label in `compare`, and the prefixes of its metric names.
 const HARMS: [(&str, &str, &[&str]); 11] = [
     ("lost_writes", "lost writes", &["lost.writes"]),
     ("lost_initial_values", "lost initial values", &["lost.initial_values"]),
@@ -35,65 +35,67 @@ fn json_of(place: &Folder, command: &str) -> Json {
 }
 
 fn find<'a>(list: &'a Json, field: &str, value: &str) -> &'a Json {
-    list.as_array().expect("a list").iter().find(|one| one[field] == value).unwrap_or(&Json::Null)
+    list.as_array().expect("a list").iter().find(|item| item[field] == value).unwrap_or(&Json::Null)
 }
 
-/// The harms that occur in the first seed of `a.json`, on which four commands must agree.
+/// Returns the harms that occur with the first seed of `a.json`, and asserts that all four commands agree on them.
 fn agreed_counts(place: &Folder) -> Counts {
     let run = json_of(place, "run a.json --seed 1");
     let sweep = json_of(place, "sweep a.json --seeds 1..1 -o one");
     let check = json_of(place, "check a.json --as-is --seeds 1..1 -j 1");
     let compare = json_of(place, "compare one one");
     let number = |json: &Json| json.as_f64().unwrap_or(0.0);
-    let count = |(key, words, metrics): (&'static str, &str, &[&str])| {
-        let all = run["metrics"].as_object().expect("it has metrics").iter();
-        let own = all.filter(|(name, _)| metrics.iter().any(|start| name.starts_with(start)));
-        let of = |metric: &str| number(&run["metrics"][metric]);
+    let count = |(key, label, metrics): (&'static str, &str, &[&str])| {
+        let run_metrics = run["metrics"].as_object().expect("it has metrics").iter();
+        let matching = run_metrics.filter(|(name, _)| metrics.iter().any(|prefix| name.starts_with(prefix)));
+        let metric_value = |metric: &str| number(&run["metrics"][metric]);
         let is_shadowed = key == "shadowed_writes";
-        let of_run =
-            own.map(|(_, value)| number(value)).sum::<f64>() - if is_shadowed { of("shadowed.lost") } else { 0.0 };
-        let of_sweep =
+        let run_count = matching.map(|(_, value)| number(value)).sum::<f64>()
+            - if is_shadowed { metric_value("shadowed.lost") } else { 0.0 };
+        let sweep_count =
             number(&find(&sweep["harms"], "kind", key)["total"]) + number(&sweep["settings"][0]["other_harms"][key]);
-        let row = find(&compare["rows"], "measure", words);
-        let among =
+        let row = find(&compare["rows"], "measure", label);
+        let denominator_kind =
             key.replace("unreachable", "lost").replace("masked", "lost").replace("own_writes_missed", "stale_reads");
-        let operations = find(&sweep["harms"], "kind", &among)["operations"].as_f64().unwrap_or(1.0);
-        let acked = of("put.count") * of("put.success") + of("delete.count") * of("delete.success");
+        let operations = find(&sweep["harms"], "kind", &denominator_kind)["operations"].as_f64().unwrap_or(1.0);
+        let acked = metric_value("put.count") * metric_value("put.success")
+            + metric_value("delete.count") * metric_value("delete.success");
         let operations = if is_shadowed { acked } else { operations };
         let others = [
-            of_sweep,
+            sweep_count,
             number(&find(&check["harms"], "kind", key)["total"]),
             (number(&row["new"]) * operations).round(),
         ];
-        assert_eq!(others, [of_run; 3], "{key} in sweep, check and compare of {}", place.read("a.json"));
-        (key, of_run as u64)
+        assert_eq!(others, [run_count; 3], "{key} in sweep, check and compare of {}", place.read("a.json"));
+        (key, run_count as u64)
     };
     HARMS.map(count).into_iter().filter(|(_, count)| *count > 0).collect()
 }
 
 pub fn drawn(number: u64) -> Json {
-    let mut draws = Stream::new(number, Purpose::Chaos, 0);
-    let mut any = |all: Json| all[draws.below(all.as_array().expect("a list").len() as u64) as usize].clone();
-    let fault = any(json!([
+    let mut rng = Stream::new(number, Purpose::Chaos, 0);
+    let mut pick =
+        |choices: Json| choices[rng.below(choices.as_array().expect("a list").len() as u64) as usize].clone();
+    let fault = pick(json!([
         { "at": "300ms", "for": "600ms", "crash": { "nodes": "n1" } },
         { "at": "800ms", "crash": { "nodes": ["n1", "n2", "n3"] } },
         { "at": "500ms", "wipe": { "nodes": ["n1", "n2", "n3"] } },
     ]));
-    let data = any(
+    let data = pick(
         json!([{ "set": { "merge": "union" } }, { "set": { "merge": "newest" } }, { "counter": { "merge": "newest" } }]),
     );
-    let sample = any(json!([1, 1, 1, 2]));
+    let sample = pick(json!([1, 1, 1, 2]));
     let mut file = json!({
-        "version": 1, "duration": "1s", "warmup": any(json!(["0s", "200ms"])), "settle": any(json!(["0s", "3s", "3s"])),
+        "version": 1, "duration": "1s", "warmup": pick(json!(["0s", "200ms"])), "settle": pick(json!(["0s", "3s", "3s"])),
         "sample": sample, "script": [fault], "network": { "within_region": { "exponential": { "mean": "5ms" } } },
         "cluster": {
-            "nodes": 4, "versioning": any(json!(["dotted", "vector_clock", "last_write_wins"])),
-            "replication": { "n": any(json!([2, 3])), "r": any(json!([1, 2])), "w": 1, "quorum": any(json!(["strict", "sloppy"])) },
-            "anti_entropy": any(json!(["off", "off", { "every": "2s" }])), "deletes": any(json!(["tombstone", "remove"])),
+            "nodes": 4, "versioning": pick(json!(["dotted", "vector_clock", "last_write_wins"])),
+            "replication": { "n": pick(json!([2, 3])), "r": pick(json!([1, 2])), "w": 1, "quorum": pick(json!(["strict", "sloppy"])) },
+            "anti_entropy": pick(json!(["off", "off", { "every": "2s" }])), "deletes": pick(json!(["tombstone", "remove"])),
         },
         "clients": [{
             "name": "app", "count": 4, "arrival": { "open": { "rate": "150/s" } }, "data": data,
-            "keys": { "uniform": { "count": any(json!([4, 60])) } }, "mix": { "get": 4, "update": 4, "remove": 1, "delete": 1 },
+            "keys": { "uniform": { "count": pick(json!([4, 60])) } }, "mix": { "get": 4, "update": 4, "remove": 1, "delete": 1 },
         }],
     });
     if number.is_multiple_of(10) {
@@ -139,31 +141,31 @@ fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
 #[ignore = "slow"]
 fn keys_behind_a_storage_backlog_are_not_reported_as_permanently_divergent() {
     // Without anti-entropy `all` does not assert convergence.
-    for (repair, status, says) in
+    for (repair, status, expected) in
         [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
     {
         let place = with("backlog");
-        let said = [
-            place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[says]),
+        let outputs = [
+            place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[expected]),
             printed(&place.run(&format!("run a.json --details {repair}"))),
             printed(&place.run(&format!("sweep a.json --seeds 1 --details -o out {repair}"))),
             place.exits("compare out out --details", 0, &["keys that differ"]),
         ];
-        assert!(!said.concat().contains("stay different"), "{said:#?}");
+        assert!(!outputs.concat().contains("stay different"), "{outputs:#?}");
     }
 }
 
 #[test]
 fn a_merge_loses_each_item_of_the_other_sibling_once() {
-    let story = r#"{ "version": 1, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
+    let scenario = r#"{ "version": 1, "settle": "2s", "cluster": { "nodes": 3, "versioning": "dotted" }, "script": [
       { "at": "0s", "client": "ann", "put": { "key": "K", "value": ["book", "pen"] } },
       { "at": "1s", "client": "bob", "put": { "key": "K", "value": ["dvd"] } },
       { "at": "2s", "client": "eve", "update": { "key": "K", "add": "cup", "merge": "newest" } },
       { "at": "2s", "client": "joe", "update": { "key": "K", "add": "hat", "merge": "newest" } },
       { "at": "2s", "client": "sue", "update": { "key": "K", "add": "map", "merge": "union" } },
       { "at": "3s", "client": "kim", "get": { "key": "K" } } ] }"#;
-    // Kim sees the book and the pen in Sue's sibling. Nobody had removed them, so no delete has returned.
-    assert_eq!(agreed_counts(&folder(&[("a.json", story)])), Counts::from([("lost_items", 2)]));
+    // Kim sees the book and the pen in Sue's sibling. Nobody removed them, so they do not count as resurrected.
+    assert_eq!(agreed_counts(&folder(&[("a.json", scenario)])), Counts::from([("lost_items", 2)]));
 }
 
 #[test]

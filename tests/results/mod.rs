@@ -1,4 +1,4 @@
-//! Stored results: their directories, and the metrics that can be read from them.
+//! Tests of stored results: their directories, and the metrics that can be read from them.
 
 mod directories;
 pub mod harms;

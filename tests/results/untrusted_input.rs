@@ -1,4 +1,4 @@
-//! Untrusted results cannot make the program read or change a file outside of their directory.
+//! Tests that untrusted results cannot make the program read or change a file outside their directory.
 
 #![cfg(unix)]
 
@@ -15,13 +15,13 @@ const SCENARIO: &str = r#"{ "version": 1, "duration": "50ms", "cluster": { "node
   "clients": [ { "name": "app", "arrival": { "open": { "rate": "200/s" } } } ],
   "expect": [ { "metric": "ops.count", "equals": 0 } ] }"#;
 const DELAYS: &str = "1ms\n5ms\n";
-/// As a table and as JSON, each with a value that an error would quote.
+/// Private files, one a table and one JSON. Each has a value that an error message would quote.
 const SECRETS: [(&str, &str); 2] = [
     ("private/table", "SECRET\nSECRET\n"),
     ("private/json", "{\"format\":99,\"journal\":99,\"program\":\"SECRET\"}\n"),
 ];
 
-/// A reader's machine: private files, and the results of a command in `work/inbox/r`. Commands run in `work`.
+/// A mock of a user's machine: private files, and the results of a command in `work/inbox/r`. Commands run in `work`.
 struct Machine(Folder);
 
 impl Machine {
@@ -45,23 +45,23 @@ impl Machine {
         self.0.files("work/inbox/r").into_keys().collect()
     }
 
-    /// Puts a link to a private file in place of a file of the results.
+    /// Replaces a result file with a symlink to a private file.
     fn link(&self, name: &str, to: &str) {
         let _ = fs::remove_file(self.results().join(name));
         symlink(self.0.join(to), self.results().join(name)).unwrap();
     }
 
-    /// Runs a command, which must leave everything outside of `work` unseen and unchanged.
+    /// Runs a command, and asserts that it neither leaks nor changes anything outside `work`.
     #[track_caller]
     fn run(&self, command: &str) -> (i32, String) {
         let outside = || (entries(self.0.path()), self.0.files("private"));
         let before = outside();
         let output = self.0.command(command).current_dir(self.0.join("work")).output().unwrap();
-        let said = printed(&output);
-        assert!(!said.contains("SECRET") && status(&output) <= 4, "{command}: {said}");
+        let text = printed(&output);
+        assert!(!text.contains("SECRET") && status(&output) <= 4, "{command}: {text}");
         assert!(before == outside(), "{command} wrote outside");
         assert_holds_no_secret(&self.0.join("work"));
-        (status(&output), said)
+        (status(&output), text)
     }
 }
 
@@ -89,7 +89,7 @@ const READERS: [&str; 8] = [
 #[ignore = "slow"]
 fn a_stored_file_replaced_by_a_symlink_is_refused() {
     let merges = ["merge a.json inbox/r -o all", "merge a.json inbox/r --partial -o some"];
-    for (command, readers, again) in [
+    for (command, readers, rerun_options) in [
         ("run a.json --history", &READERS[..], ["", "--force"]),
         ("sweep a.json --seeds 2", &READERS, ["--resume", "--force"]),
         ("sweep a.json --seeds 2 --shard 1/1", &merges, ["--resume", "--force"]),
@@ -100,7 +100,8 @@ fn a_stored_file_replaced_by_a_symlink_is_refused() {
             machine.link(name, SECRETS[usize::from(name.contains(".json") || name.starts_with("journal"))].0);
             let refusals = readers.iter().filter(|reader| machine.run(reader).1.contains(name)).count();
             assert!(refusals > 0 || name == "history.jsonl" || name.ends_with(".partial"), "{command}: {name}");
-            let [_, forced] = again.map(|option| machine.run(format!("{command} -o inbox/r {option}").trim()).0);
+            let [_, forced] =
+                rerun_options.map(|option| machine.run(format!("{command} -o inbox/r {option}").trim()).0);
             assert!(forced <= 1 && machine.0.files("work/inbox/r") == original.0.files("work/inbox/r"), "{name}");
         }
     }
@@ -121,14 +122,14 @@ fn a_data_file_outside_the_results_folder_is_used_only_if_it_matches_the_stored_
         machine.link("up", "private");
         forge(&machine.results(), "scenario.json", &SCENARIO.replace("d.csv", path));
         let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(DELAYS.as_bytes()));
-        for (data, of_the_right_file) in [(json!({ path: hash }), 0), (json!(null), 2)] {
+        for (data, status_with_right_file) in [(json!({ path: hash }), 0), (json!(null), 2)] {
             reseal(&machine.results(), |manifest| manifest["data"] = data);
             machine.0.write("private/table", SECRETS[0].1);
-            for reader in [1, 3, 4, 5].map(|at| READERS[at]) {
+            for reader in [1, 3, 4, 5].map(|index| READERS[index]) {
                 assert!(machine.run(reader).1.contains("copy it to inbox/r/data-"), "{reader}");
             }
             machine.0.write("private/table", DELAYS);
-            assert_eq!(machine.run("replay inbox/r").0, of_the_right_file, "{path}");
+            assert_eq!(machine.run("replay inbox/r").0, status_with_right_file, "{path}");
         }
     }
 }

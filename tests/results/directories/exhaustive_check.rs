@@ -1,9 +1,9 @@
-//! The files of `check --exhaustive`.
+//! Tests the counterexample and regression test files that `check --exhaustive` writes.
 
 use super::{edit, snapshot};
 use crate::common::{Folder, copy, entries, folder, json_files};
 
-/// The nodes are listed, because with a count `--test` also tries each test on two larger clusters.
+/// The nodes are listed by name, because with a node count `--test` also tries each test on two larger clusters.
 const WEAK: &str = r#"{ "version": 2, "duration": "1s",
     "cluster": { "nodes": ["n1", "n2", "n3"], "replication": { "r": 1, "w": 1 } },
   "clients": [ { "rate": "9/s", "mix": { "get": 1, "put": 1 } } ], "expect": [ "stale.reads = 0" ] }"#;
@@ -25,7 +25,7 @@ fn a_second_bug_gets_a_test_of_its_own_and_a_known_bug_none() {
     assert_eq!(folder.read(FIRST), first);
     folder.exits("run tests/a-stale-reads-2.json", 1, &[]);
 
-    // Git may convert line ends.
+    // Git may convert line endings.
     edit(&folder, FIRST, "\n", "\r\n");
     let before = snapshot(&folder.join("tests"));
     folder.exits(&format!("{CHECK} a.json --test -o tests"), 1, &[FIRST]);
@@ -69,11 +69,11 @@ fn the_tests_of_several_files_lie_side_by_side() {
 fn every_file_that_is_written_is_named() {
     for arguments in ["a.json --axis cluster.nodes=3,4,5,6", "a.json b.json"] {
         let folder = project();
-        let said = folder.exits(&format!("{CHECK} {arguments} -o out"), 1, &[]);
+        let output = folder.exits(&format!("{CHECK} {arguments} -o out"), 1, &[]);
         let written = snapshot(&folder.join("out"));
         assert!(written.len() > 1);
         for path in written.keys() {
-            assert!(said.contains(path.file_name().unwrap().to_str().unwrap()), "{path:?}: {said}");
+            assert!(output.contains(path.file_name().unwrap().to_str().unwrap()), "{path:?}: {output}");
         }
     }
 }
@@ -83,8 +83,8 @@ fn the_verdict_is_shown_although_its_stories_cannot_be_written() {
     let folder = project();
     folder.write("results", "a file");
     for files in ["a.json", "a.json b.json"] {
-        let said = folder.exits(&format!("{CHECK} {files}"), 4, &["Failed", "results/stories", "--out"]);
-        assert!(!said.contains("dynamo-sim run"), "there is no file to run: {said}");
+        let output = folder.exits(&format!("{CHECK} {files}"), 4, &["Failed", "results/stories", "--out"]);
+        assert!(!output.contains("dynamo-sim run"), "there is no file to run: {output}");
         let junit = folder.exits(&format!("{CHECK} {files} --format junit"), 4, &["<failure", "<error"]);
         assert_eq!(junit.matches("<?xml").count(), 1);
     }

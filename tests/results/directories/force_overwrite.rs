@@ -1,4 +1,4 @@
-//! What `--force` replaces, and what the advice to use it does.
+//! Tests what `--force` and `--resume` replace, and that following the advice to use `--force` loses no other results.
 
 use super::{advised_force, interrupt, project};
 use crate::common::{assert_same_files, status};
@@ -17,11 +17,11 @@ fn the_advice_to_discard_an_interrupted_sweep_spares_the_finished_one() {
 
         let shorter = format!("{command} --set r=1 --seeds 2");
         let refusal = folder.exits(&shorter, 4, &[&format!("{first}-2: holds an interrupted sweep")]);
-        let said = folder.exits(&format!("{shorter} {}", advised_force(&refusal).unwrap()), 0, &[]);
+        let output = folder.exits(&format!("{shorter} {}", advised_force(&refusal).unwrap()), 0, &[]);
 
         assert_same_files(&folder.files(first), &finished);
         assert!(folder.join(&format!("{first}-2/manifest.json")).exists());
-        assert!(said.contains(&format!("replaces an interrupted sweep in {first}-2")), "{said}");
+        assert!(output.contains(&format!("replaces an interrupted sweep in {first}-2")), "{output}");
     }
 }
 

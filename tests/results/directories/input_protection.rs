@@ -1,4 +1,4 @@
-//! No command writes over a file that it reads.
+//! Tests that commands do not overwrite their input files or finished results.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::common::{Folder, copy, entries, released, root};
 
 const REFUSAL: &str = "an input";
 
-/// `own.json` extends `a.json`, reads `latency.csv`, and violates its expectation.
+/// Creates a project in which `own.json` extends `a.json`, reads `latency.csv`, and violates its expectation.
 fn project_with_data() -> Folder {
     let folder = project();
     folder.write("latency.csv", "1ms\n2ms\n");
@@ -20,9 +20,9 @@ fn project_with_data() -> Folder {
 }
 
 #[track_caller]
-fn assert_refused(folder: &Folder, command: &str, says: &str) {
+fn assert_refused(folder: &Folder, command: &str, message: &str) {
     let before = snapshot(folder.path());
-    folder.exits(command, 2, &[says]);
+    folder.exits(command, 2, &[message]);
     assert!(snapshot(folder.path()) == before, "{command} has changed a file");
 }
 

@@ -1,4 +1,4 @@
-//! Which results of a folder count.
+//! Tests which results `compare` uses when a folder holds several results of one scenario.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! The second and third command in one folder: nothing that is finished gets lost, and nothing outdated passes as new.
+//! Tests of repeated commands in one folder: finished results are never lost, and outdated ones never pass as current.
 
 mod copied;
 mod exhaustive_check;
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use crate::common::{Folder, entries, folder, scenario_text};
 
-/// Two scenarios whose strict quorums overlap, so that no read is stale.
+/// Creates a folder with two scenarios whose strict quorums overlap, so that no read is stale.
 fn project() -> Folder {
     let scenario = scenario_text("folders/small").replace(r#""1s""#, r#""200ms""#);
     folder(&[("a.json", &scenario), ("b.json", &scenario)])
@@ -35,7 +35,7 @@ fn lose_the_guarantee(folder: &Folder, file: &str) {
 
 type Snapshot = BTreeMap<PathBuf, Vec<u8>>;
 
-/// All files below a directory.
+/// Reads all files below `directory`, recursively.
 fn snapshot(directory: &Path) -> Snapshot {
     let mut files = Snapshot::new();
     for path in entries(directory) {
@@ -48,7 +48,7 @@ fn snapshot(directory: &Path) -> Snapshot {
     files
 }
 
-/// The arguments of each `compare` that a screen advises.
+/// Returns the arguments of each `compare` command that the output suggests.
 fn advised_comparisons(screen: &str) -> Vec<String> {
     let mut commands = Vec::new();
     for rest in screen.split("dynamo-sim compare ").skip(1) {
@@ -58,14 +58,14 @@ fn advised_comparisons(screen: &str) -> Vec<String> {
     commands
 }
 
-/// The options with which a refusal says to replace what is in the way.
+/// Returns the options that a refusal suggests for replacing the existing files.
 #[cfg(unix)]
 fn advised_force(message: &str) -> Option<&str> {
     let in_backticks = message.split('`').skip(1).step_by(2).find(|options| options.ends_with("--force"));
     in_backticks.or_else(|| message.matches("--force").next())
 }
 
-/// Starts a long sweep, and presses Ctrl-C once it has stored a run. A command that is refused ends by itself.
+/// Starts a long sweep and sends SIGINT once it has stored a run. A refused command exits on its own.
 #[cfg(unix)]
 fn interrupt(folder: &Folder, arguments: &str) -> std::process::Output {
     use crate::common::{Process, wait_until};
@@ -79,11 +79,11 @@ fn interrupt(folder: &Folder, arguments: &str) -> std::process::Output {
     process.output()
 }
 
-/// The path and the content of each journal that has a run.
+/// Returns the path and contents of each partial journal that holds at least one run.
 #[cfg(unix)]
 fn journals(directory: &Path) -> Vec<(PathBuf, String)> {
-    let below = entries(directory).into_iter().filter(|path| path.is_dir());
-    let mut found: Vec<_> = below.flat_map(|path| journals(&path)).collect();
+    let subdirs = entries(directory).into_iter().filter(|path| path.is_dir());
+    let mut found: Vec<_> = subdirs.flat_map(|path| journals(&path)).collect();
     let text = fs::read_to_string(directory.join("journal.partial")).unwrap_or_default();
     if text.matches('\n').count() > 1 {
         found.push((directory.into(), text));

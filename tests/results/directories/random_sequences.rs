@@ -1,4 +1,5 @@
-//! Draws what a user does in one folder, and checks after each step that nothing is lost and no regression passes.
+//! Runs random command sequences in one folder, and checks after each step that no file is lost and no regression
+//! passes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +10,7 @@ use serde_json::Value as Json;
 use super::{Snapshot, advised_comparisons, advised_force, edit, interrupt, project, snapshot};
 use crate::common::{Dice, Folder, copy, json_files, printed, search_size, status};
 
-/// A command with so many seeds is interrupted.
+/// Seed count that marks a command to be interrupted.
 const ENDLESS: u32 = 5000;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -24,7 +25,8 @@ enum Step {
 }
 
 impl Step {
-    /// What people tend to do next. Uniform draws would hardly ever reach a third command that depends on the first.
+    /// Returns the steps that users typically take next. Uniform sampling would rarely reach a third command that
+    /// depends on the first.
     fn usual_successors(self) -> &'static [Step] {
         match self {
             Step::Simulate => &[Step::CopyBaseline, Step::CopyBaseline, Step::Interrupt, Step::Edit],
@@ -67,7 +69,7 @@ impl Simulation {
         if self.verb == "drill" { format!("{scenario}-drills") } else { scenario.into() }
     }
 
-    /// The folder that the manual gives for a plain `--force`.
+    /// Returns the folder that a plain `--force` replaces, according to the manual.
     fn default_folder(&self, scenario: &str) -> String {
         let kind = if self.verb == "run" && self.seeds == 1 { "run-1" } else { "sweep" };
         format!("results/{}/{kind}", self.name_of_results(scenario))
@@ -79,13 +81,13 @@ struct User {
     dice: Dice,
     simulation: Simulation,
     log: Vec<String>,
-    /// What the last command printed.
+    /// Output of the last command.
     message: String,
-    /// The folders that a command line has asked to replace, and that have not been replaced yet.
+    /// Folders that a command asked to replace and that have not been replaced yet.
     given_up: BTreeSet<PathBuf>,
-    /// The regression tests, and what the user has written.
+    /// Regression tests and files written by the user.
     own_files: BTreeSet<PathBuf>,
-    /// By the name of results: whether the file guaranteed fresh reads when it last ran to its end.
+    /// Whether the scenario guaranteed fresh reads in its last completed run, keyed by results name.
     guarantees: BTreeMap<String, bool>,
     baseline: Option<BTreeMap<String, bool>>,
     regressions_compared: u32,
@@ -231,7 +233,7 @@ impl User {
         Ok(())
     }
 
-    /// The folder that the last message says is in the way, and what it says of it.
+    /// Returns the folder that the last command refused to replace, and the rest of that message.
     fn refusal(&self) -> Option<(String, String)> {
         let (start, advice) = self.message.lines().find_map(|line| line.split_once(": holds "))?;
         advised_force(advice)?;
@@ -312,7 +314,7 @@ fn stored_scenario(files: &Snapshot, folder: &Path) -> Option<Json> {
     files.get(&folder.join("scenario.json")).map(|text| serde_json::from_slice(text).unwrap())
 }
 
-/// The hash of the scenario with the digest of each run.
+/// Returns the scenario hash and digest of each finished run in `folder`.
 fn finished_runs(files: &Snapshot, folder: &Path) -> BTreeSet<String> {
     let Some(manifest) = files.get(&folder.join("manifest.json")) else { return BTreeSet::new() };
     let manifest: Json = serde_json::from_slice(manifest).unwrap();
@@ -328,8 +330,8 @@ fn no_sequence_of_commands_loses_a_file_or_passes_a_regression() {
     let mut refusals_followed = 0;
     for seed in 0..search_size(20, 300) {
         let mut user = User::new(seed);
-        if let Err(fault) = user.work() {
-            failures.push(format!("sequence {seed}: {fault}\n  {}\n{}", user.log.join("\n  "), user.message));
+        if let Err(error) = user.work() {
+            failures.push(format!("sequence {seed}: {error}\n  {}\n{}", user.log.join("\n  "), user.message));
         }
         regressions_compared += user.regressions_compared;
         refusals_followed += user.refusals_followed;

@@ -1,4 +1,4 @@
-//! Whitespace and comments do not make a scenario a different one.
+//! Tests that the scenario hash ignores whitespace and comments.
 
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::xxh3_128;

@@ -1,4 +1,4 @@
-//! Each component against arithmetic.
+//! Tests each component of the latency breakdown against a calculated value.
 
 use dynamo_sim::{LatencyComponent, Scenario};
 
@@ -19,7 +19,7 @@ const CRASH_N2: &str = r#"{ "at": "1ms", "crash": "n2" }"#;
 const R1: (&str, &str) = ("cluster.replication.r", "1");
 const R3: (&str, &str) = ("cluster.replication.r", "3");
 
-/// The path of the last success: each wait's component, node and milliseconds.
+/// Returns the critical path of the last successful operation: the component, node and milliseconds of each wait.
 fn last_path(steps: &[&str], set: &[(&str, &str)]) -> Vec<String> {
     let config = config(&CLUSTER.replace("STEPS", &steps.join(",")), set, 1);
     let mut waits = Vec::new();
@@ -37,7 +37,7 @@ fn assert_cluster_path(steps: &[&str], set: &[(&str, &str)], expected: &[&str]) 
     assert_eq!(last_path(steps, set), [&hop, expected, &hop].concat());
 }
 
-/// The path of the last operation of a group that starts one each millisecond, with R = W = 1.
+/// Returns the path of the last operation of a client group that starts one per millisecond, with R = W = 1.
 fn last_path_of_group(steps: &[&str], fields: &str, set: &[(&str, &str)]) -> Vec<String> {
     let clients = format!(
         r#"[{{ "name": "web", "arrival": {{ "open": {{ "rate": "1000/s", "spacing": "even" }} }}, "start": "10ms",
@@ -85,7 +85,7 @@ fn waiting_for_disk_throughput_is_queueing() {
     let puts = r#""operations": 2, "mix": { "put": 1 }, "value_size": "10kB""#;
     assert_eq!(last_path_of_group(&[], puts, &set)[1..3], ["disk queue n1 9", "disk service n1 15"]);
 
-    // The second put arrives at 12 ms. From 15 ms on, everything that is left takes twice as long.
+    // The second put arrives at 12 ms. From 15 ms on, all remaining work takes twice as long.
     let slow = r#"{ "at": "15ms", "slow": { "nodes": ["n1", "n2", "n3"], "storage": 2 } }"#;
     assert_eq!(last_path_of_group(&[slow], puts, &set)[1..3], ["disk queue n1 15", "disk service n1 30"]);
 }

@@ -1,4 +1,4 @@
-//! The latency breakdown along the critical path.
+//! Tests of the latency breakdown along the critical path (`--show tail`).
 
 mod components;
 mod output;
@@ -13,8 +13,8 @@ use dynamo_sim::protocol::operation::Outcome;
 
 use crate::common::{Folder, folder};
 
-/// 1,000 gets, each with 2 ms of client network and 1 ms of disk. With R above 1 they add 4 ms between nodes.
-/// The disk of n2 takes 31 ms for ten of them.
+/// 1,000 gets, each with 2 ms of client network time and 1 ms of disk time. R > 1 adds 4 ms between nodes.
+/// For ten of the gets, the disk of n2 takes 31 ms.
 const SLOW_DISK: &str = r#"{ "version": 2, "duration": "50s",
   "cluster": { "nodes": 3, "replication": { "r": 3 }, "storage": { "read": "1ms" }, "anti_entropy": "off" },
   "network": { "client": "1ms", "within_region": "2ms" },
@@ -57,7 +57,8 @@ impl Observer for PathCollector {
     }
 }
 
-/// Returns the path of each success. Asserts that each covers its latency exactly, and that the digest is unchanged.
+/// Returns the critical path of each successful operation. Asserts that each path covers its latency exactly, and
+/// that observing does not change the digest.
 fn checked_paths(config: &RunConfig) -> Vec<Vec<Segment>> {
     let mut collector = PathCollector { finder: CriticalPaths::new(config), paths: Vec::new() };
     let digest = dynamo_sim::cluster::run(config, &mut [&mut collector]).digest;

@@ -1,4 +1,4 @@
-//! The breakdown in the terminal, figures, reports and traces.
+//! Tests how the latency breakdown appears in the terminal, figures, reports and traces.
 
 use serde_json::json;
 

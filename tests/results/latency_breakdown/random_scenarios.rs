@@ -1,4 +1,4 @@
-//! The breakdown in the random clusters and faults of `check`.
+//! Tests the latency breakdown on the random clusters and faults that `check` generates.
 
 use std::collections::BTreeSet;
 

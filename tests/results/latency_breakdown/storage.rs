@@ -1,4 +1,4 @@
-//! The breakdown in result files, shards and journals.
+//! Tests how the latency breakdown is stored in result files, shards and journals.
 
 use dynamo_sim::cluster::run;
 use dynamo_sim::measure::tail::TailRecorder;

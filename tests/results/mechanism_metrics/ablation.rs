@@ -1,4 +1,4 @@
-//! Weakens each mechanism in turn. The default output must show the damage that theory predicts.
+//! Weakens each mechanism in turn, and checks that the default output shows the damage that theory predicts.
 
 use std::ops::RangeInclusive;
 
@@ -19,7 +19,7 @@ struct Case {
     /// Overrides for both runs, separated by spaces.
     setup: String,
     weakening: &'static str,
-    /// The words that follow the damage in the output. Without them, the damage is zero.
+    /// Text that follows the measured damage in the output. If it is absent, the damage is zero.
     unit: &'static str,
     intact: RangeInclusive<f64>,
     weakened: RangeInclusive<f64>,
@@ -79,7 +79,8 @@ fn cases() -> Vec<Case> {
             intact: 10.0..=40.0,
             weakened: 274.0..=326.0,
         },
-        // Gossip: news reaches five nodes within about log2 5 periods, and sooner as their rounds are staggered.
+        // Gossip: an update reaches five nodes within about log2 5 periods, or sooner because their rounds are
+        // staggered.
         Case {
             setup: r#"settle=5min cluster.anti_entropy=off cluster.ring=null cluster.spares=1
                 cluster.membership={"gossip_every":"5s"} script=[{"at":"1s","join":"n5"}]"#

@@ -1,4 +1,6 @@
-//! A topic has the same numbers in every view. `python/tests/test_topics.py` checks the same scenarios from Python.
+//! Tests that a topic has the same values in every view.
+//!
+//! `python/tests/test_topics.py` checks the same scenarios from Python.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +38,7 @@ fn assert_same(found: &Numbers, expected: &Numbers, scenario: &str) {
     }
 }
 
-/// The digits with which a line writes a value.
+/// Formats a value as a topic line does, without its time unit.
 fn digits(metric: &Metric, value: f64) -> String {
     match metric.unit() {
         Unit::Ms => duration_ms(value).split(' ').next().unwrap().into(),
@@ -74,16 +76,16 @@ fn assert_views_agree(scenario: &str) {
         assert_eq!(entry[1], line(&screen, entry[0].as_str().unwrap()));
     }
 
-    let mut drawn = Numbers::new();
+    let mut plotted = Numbers::new();
     for &topic in Topic::ALL {
         assert_line_has_only(&line(&screen, topic.name()), topic, &numbers, &summary);
         place.ok(&format!("plot sweep --y {} -o figure.csv", topic.name()));
-        drawn.extend(positive(place.table("figure.csv").iter().map(|bar| {
+        plotted.extend(positive(place.table("figure.csv").iter().map(|bar| {
             let metric = topic.metrics().into_iter().find(|metric| topic.heading(metric) == Some(&bar["panel"]));
             (metric.unwrap().to_string(), bar["x"].parse().ok())
         })));
     }
-    assert_same(&drawn, &numbers, scenario);
+    assert_same(&plotted, &numbers, scenario);
 }
 
 fn scenarios() -> String {

@@ -1,4 +1,4 @@
-//! Lines and topics where the obvious number would mislead.
+//! Tests mechanism lines and topics in cases where the obvious metric would mislead.
 
 use super::{assert_sync_state, line};
 use crate::common::{Folder, assert_line, folder, printed};
@@ -47,7 +47,8 @@ fn the_busiest_node_has_its_name_and_missing_copies_their_number() {
     crash().exits(&format!("run x.json {wiped} {unrepaired}"), 0, &["of 500 keys"]);
 }
 
-/// Three nodes with N=3 serve every request. The fourth comes so late that it would make that 4/3 of the mean.
+/// With N=3, each of three nodes serves every request. The fourth joins so late that counting it would put their load
+/// at 4/3 of the mean.
 #[test]
 fn a_late_join_does_not_make_an_even_ring_look_uneven() {
     let join = r#"--set cluster={"nodes":3,"spares":1} --set script=[{"at":"5s","join":"n4"}] --set settle=5s"#;

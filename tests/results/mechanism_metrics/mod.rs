@@ -1,4 +1,4 @@
-//! The six mechanisms on screens, in reports and in figures.
+//! Tests of the metrics of the six mechanisms (topics) in terminal output, reports and figures.
 
 mod ablation;
 mod consistent_views;
@@ -19,7 +19,7 @@ fn inputs() -> Folder {
     copy_of(&["topics"])
 }
 
-/// The text of a topic on a run's screen, without its line breaks; empty if it has none.
+/// Returns the text of a topic in a run's output, unwrapped, or an empty string if the topic is absent.
 fn line(screen: &str, topic: &str) -> String {
     let label = format!("  {topic}  ");
     let mut lines = screen.lines().skip_while(|line| !line.starts_with(&label));
@@ -28,7 +28,7 @@ fn line(screen: &str, topic: &str) -> String {
     one_line(&format!("{}{rest}", &first[label.len()..]))
 }
 
-/// The number that stands before some words.
+/// Parses the number that precedes `words` in `text`.
 #[track_caller]
 fn number_before(text: &str, words: &str) -> f64 {
     let (before, _) = text.split_once(words).unwrap_or_else(|| panic!("no {words:?} in {text:?}"));
@@ -36,7 +36,7 @@ fn number_before(text: &str, words: &str) -> f64 {
     number.replace(',', "").parse().unwrap_or_else(|_| panic!("no number before {words:?} in {text:?}"))
 }
 
-/// Asserts the state of the replicas at the end of a run, both in its summary and on its screen.
+/// Asserts the state of the replicas at the end of a run, both in its summary and in its output.
 #[track_caller]
 pub fn assert_sync_state(summary: &Json, screen: &str, state: &str) {
     const BEHIND: &str = "not in sync";
@@ -52,7 +52,7 @@ pub fn assert_sync_state(summary: &Json, screen: &str, state: &str) {
     }
 }
 
-/// The data of the HTML report that `report ARGUMENTS` writes.
+/// Runs `report ARGUMENTS` and returns the JSON embedded in the HTML page.
 fn page_data(place: &Folder, arguments: &str) -> Json {
     place.ok(&format!("report {arguments} -o page.html"));
     let page = place.read("page.html");
@@ -60,7 +60,7 @@ fn page_data(place: &Folder, arguments: &str) -> Json {
     serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()
 }
 
-/// The value of a metric in each setting, from the columns that a summary lists under `key`.
+/// Returns the value of a metric in each setting, from the columns that a summary lists under `key`.
 #[track_caller]
 fn column_values(summary: &Json, key: &str, metric: &str) -> Vec<f64> {
     let column = summary[key].as_array().unwrap().iter().find(|column| column["of"] == metric);

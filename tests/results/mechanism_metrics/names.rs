@@ -1,4 +1,4 @@
-//! A topic's name stands for its numbers, and users can find all names.
+//! Tests that a topic name expands to its metrics, and that users can discover all names.
 
 use dynamo_sim::{Results, Scenario};
 

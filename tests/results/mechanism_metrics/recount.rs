@@ -1,4 +1,4 @@
-//! Each number in the lines of the mechanisms equals a recount from the run's trace.
+//! Tests that each number in the mechanism lines equals a recount from the run's trace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::{inputs, line};
 
-/// Of `everything.json`.
+// These constants describe `everything.json`.
 const LOAD_ENDS_MS: f64 = 130_000.0;
 const JOIN_MS: f64 = 115_000.0;
 const CUT_MS: std::ops::Range<f64> = 20_000.0..35_000.0;
@@ -39,7 +39,7 @@ fn imbalance<'a>(nodes: impl Iterator<Item = &'a str>) -> String {
     compact_number(counts.values().copied().fold(0.0, f64::max) * counts.len() as f64 / counts.values().sum::<f64>())
 }
 
-/// Lines leave out a count of zero.
+/// Formats the non-zero counts. Mechanism lines omit counts of zero.
 fn positive<const N: usize>(counts: [usize; N]) -> Vec<String> {
     counts.into_iter().filter(|number| *number > 0).map(|number| with_commas(number as u64)).collect()
 }
@@ -53,13 +53,14 @@ impl Trace {
         self.events("sent").filter(move |message| field(message, "text").starts_with(words))
     }
 
-    /// The node of each read and write that a replica has served before the first fault. A coordinator serves itself without a message.
+    /// Returns the serving node of each replica read and write before the first fault. A coordinator serves itself
+    /// without a message.
     fn served(&self) -> Vec<&str> {
         let first_fault = self.0.iter().find(|event| field(event, "event").starts_with("fault")).map(at).unwrap();
         let early = |name| self.events(name).filter(move |event| at(event) < first_fault);
-        let answers = early("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
-        let answers = answers.filter(|message| !field(message, "text").starts_with("connection"));
-        let mut nodes: Vec<_> = answers.map(|message| field(message, "from")).collect();
+        let responses = early("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
+        let responses = responses.filter(|message| !field(message, "text").starts_with("connection"));
+        let mut nodes: Vec<_> = responses.map(|message| field(message, "from")).collect();
         nodes.extend(early("own_answer").chain(early("own_ack")).map(|event| field(event, "node")));
         nodes
     }
@@ -95,8 +96,9 @@ impl Trace {
     fn share_with_stand_ins(&self, ms: &std::ops::Range<f64>) -> f64 {
         let within = |name| self.events(name).filter(|event| ms.contains(&at(event)));
         let request = |event: &Json, node: &str, kind: &str| format!("{} {} {kind}", event["op"], event[node]);
-        let asked = within("stand_in_asked");
-        let sloppy = BTreeSet::from_iter(asked.map(|event| request(event, "node", field(event, "operation"))));
+        let stand_in_requests = within("stand_in_asked");
+        let sloppy =
+            BTreeSet::from_iter(stand_in_requests.map(|event| request(event, "node", field(event, "operation"))));
         let reads = within("sent").filter(|message| message["leg"] == "read_request");
         let mut requests = BTreeSet::from_iter(reads.map(|message| request(message, "from", "get")));
         requests.extend(within("own_answer").map(|event| request(event, "node", "get")));
@@ -112,17 +114,17 @@ impl Trace {
     }
 
     fn quorum(&self) -> Vec<String> {
-        // A coordinator's repair of itself has a line for each sibling.
-        let own = self.events("repair_sent").filter(|repair| repair["to"] == repair["node"]);
-        let own: BTreeSet<_> = own.map(time_node_and_key).collect();
+        // When a coordinator repairs itself, the trace has one event per sibling.
+        let local = self.events("repair_sent").filter(|repair| repair["to"] == repair["node"]);
+        let local: BTreeSet<_> = local.map(time_node_and_key).collect();
         let remote = self.events("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
         let hints: BTreeSet<_> = self.events("hint_stored").map(time_node_and_key).collect();
-        let to_stand_ins = own.intersection(&hints).count()
+        let to_stand_ins = local.intersection(&hints).count()
             + self.sent("read repair").filter(|repair| field(repair, "text").contains("as a hint")).count();
-        let mut numbers = positive([own.len() + remote, to_stand_ins]);
-        let shares = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
-        if shares[0] > 0.0 {
-            numbers.splice(..0, shares.map(precise_percent));
+        let mut numbers = positive([local.len() + remote, to_stand_ins]);
+        let fractions = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
+        if fractions[0] > 0.0 {
+            numbers.splice(..0, fractions.map(precise_percent));
         }
         numbers
     }
@@ -151,7 +153,7 @@ impl Trace {
         numbers
     }
 
-    /// The longest time from the end of an owner's fault until no hint for it was left.
+    /// Returns the longest time from the end of an owner's fault until no hint for that owner remained.
     fn drain_ms(&self) -> f64 {
         let mut held: BTreeMap<&str, i64> = BTreeMap::new();
         let mut back_at = BTreeMap::new();
@@ -210,11 +212,11 @@ impl Trace {
                 self.events("trusted").filter(|trust| trust["node"] == node && trust["peer"] == peer).map(at);
             longest_mistake = longest_mistake.max(ends.find(|end| *end >= at(suspicion)).unwrap() - wrong_since);
         }
-        let news = self.events("view_changed").filter(|view| field(view, "text").contains("n6 joins"));
+        let view_changes = self.events("view_changed").filter(|view| field(view, "text").contains("n6 joins"));
         let mean = detections.iter().sum::<f64>() / detections.len() as f64;
         let mut numbers = vec![duration_ms(mean), duration_ms(detections.into_iter().fold(0.0, f64::max))];
         numbers.extend(positive(conditions));
-        numbers.extend([duration_ms(longest_mistake), duration_ms(at(news.last().unwrap()) - JOIN_MS)]);
+        numbers.extend([duration_ms(longest_mistake), duration_ms(at(view_changes.last().unwrap()) - JOIN_MS)]);
         numbers
     }
 
@@ -245,7 +247,7 @@ impl Trace {
     }
 }
 
-/// All numbers of a text, each with its unit of time. The exceptions are ownership and bytes, which a trace lacks.
+/// Extracts the numbers in `text`, each with its time unit. Skips ownership and bytes, which a trace lacks.
 fn numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
@@ -260,7 +262,7 @@ fn numbers(text: &str) -> Vec<String> {
     numbers
 }
 
-/// Returns the screen.
+/// Asserts that each mechanism line matches the trace, and returns the run's output.
 fn assert_recounted(store: &str, has_vector_clocks: bool) -> String {
     let place = inputs();
     let screen = place.ok(&format!("run everything.json --set store={store} -o out"));

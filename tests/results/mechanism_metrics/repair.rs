@@ -1,4 +1,4 @@
-//! The numbers of repair, and of the other mechanisms, count what their labels say.
+//! Tests that the metrics of repair and of the other mechanisms measure what their labels say.
 
 use dynamo_sim::measure::humanize::{compact_number, precise_percent, with_commas};
 use serde_json::Value as Json;
@@ -30,7 +30,7 @@ impl Run {
         line(&self.screen, topic)
     }
 
-    /// The last cell of the first row with this label, below a heading.
+    /// Returns the last cell of the first row below `heading` that has this label.
     fn last_cell(&self, heading: &str, label: &str) -> &str {
         let (_, table) = self.screen.split_once(heading).unwrap_or_else(|| panic!("{}", self.screen));
         let row = table.lines().find(|row| row.starts_with(&format!("  {label} "))).unwrap();

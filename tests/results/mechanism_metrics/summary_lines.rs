@@ -1,4 +1,4 @@
-//! A run has a line for each mechanism that had work.
+//! Tests the summary line that `run` prints for each mechanism that was active.
 
 use super::{TOPICS, assert_sync_state, inputs, line, number_before};
 use crate::common::{copy_of, released};
@@ -26,7 +26,7 @@ fn a_mechanism_that_is_off_or_idle_has_no_line() {
     assert_eq!(shown, ["ring"], "{screen}");
 }
 
-/// Of 3 × 5,000 copies, the new node ends with those that moved. Keys that are written meanwhile are sent again.
+/// Of the 3 × 5,000 replicas, the new node ends up with those that moved. Keys written during the move are sent again.
 #[test]
 fn a_join_says_which_share_of_the_copies_it_moved() {
     let place = inputs();
@@ -44,7 +44,7 @@ fn copies_that_are_sent_twice_have_moved_once() {
     let ring = line(&place.ok("run replace.json --set store=scylladb-6"), "ring");
     assert_eq!(number_before(&ring, ") moved"), 2_899.0);
     assert_eq!(number_before(&ring, "copies were streamed"), 2.0 * 2_899.0);
-    // Of 3 × 5,000 copies.
+    // The total is 3 × 5,000 replicas.
     place.exits("sweep replace.json --set store=scylladb-6 --seeds 1", 0, &["share of copies moved 19.3%"]);
 }
 
@@ -57,7 +57,8 @@ fn hints_of_writes_stand_apart_from_those_of_read_repair() {
     assert_eq!(for_writes + number_before(&hints, "by read repair"), 254.0);
 }
 
-/// Two nodes have four rounds a second for a minute and 20 s of settle. One round comes before the first key, and has nothing to skip.
+/// Two nodes each run four rounds per second, for one minute plus 20 s of settle. One round precedes the first key and
+/// has nothing to skip.
 #[test]
 fn each_round_of_anti_entropy_is_an_exchange_or_is_skipped() {
     let merkle = line(&inputs().ok("run slow-link.json --set cluster.anti_entropy.every=250ms"), "merkle");

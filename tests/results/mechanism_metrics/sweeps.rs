@@ -1,16 +1,16 @@
-//! A sweep leads to the numbers of its mechanisms, and draws them.
+//! Tests that a sweep suggests a command that shows its mechanism metrics, and that `plot` draws them.
 
 use super::{TOPICS, inputs};
 use crate::common::{Folder, one_line};
 
-/// Runs the command that a sweep's screen names for its mechanisms.
+/// Runs a sweep, then the command that it suggests for its mechanisms, and returns the output of the latter.
 fn advised_screen(place: &Folder, sweep: &str) -> String {
     let screen = place.ok(sweep);
     let (_, more) = screen.split_once("More: dynamo-sim ").unwrap_or_else(|| panic!("{screen}"));
     place.ok(more.split(['(', '\n']).next().unwrap())
 }
 
-/// The values of a number in the table of a topic, by setting.
+/// Returns one column of a topic's table, with one value per setting.
 fn values(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
     place.ok(&format!("plot out --y {topic} --kind table -o table.csv"));
     let table = place.read("table.csv");
@@ -27,7 +27,7 @@ fn a_sweep_over_writers_leads_to_their_siblings() {
     assert_eq!(values(&place, "clocks", "siblings.max"), [2.0, 5.0, 9.0]);
 }
 
-/// With heartbeats each second, φ reaches 8 after 8 × ln 10 = 18.4 s of silence.
+/// With one heartbeat per second, φ reaches 8 after 8 × ln 10 = 18.4 s of silence.
 #[test]
 fn a_sweep_with_a_detector_leads_to_the_time_of_detection() {
     let place = inputs();

@@ -1,4 +1,4 @@
-//! A bound and a ranking see the number that tables show.
+//! Tests that bounds and rankings use the same value of a metric as tables show.
 
 use serde_json::json;
 
@@ -11,7 +11,7 @@ fn inputs() -> Folder {
 
 fn column(folder: &Folder, name: &str) -> Vec<f64> {
     let summary = folder.json("out/summary.json");
-    let column = summary["columns"].as_array().unwrap().iter().find(|one| one["of"] == name).unwrap();
+    let column = summary["columns"].as_array().unwrap().iter().find(|entry| entry["of"] == name).unwrap();
     column["cells"].as_array().unwrap().iter().map(|cell| cell["value"].as_f64().unwrap()).collect()
 }
 
@@ -36,8 +36,8 @@ fn a_percentile_of_any_distribution_is_pooled() {
 fn a_mean_is_that_of_all_operations_with_and_without_a_bound_and_in_a_ranking() {
     let folder = inputs();
     says(&folder, "sweep unequal.json -o out --show get.latency.mean --require 'get.latency.mean<1s'", 0, &[]);
-    let of_runs = |name| numbers(&folder, "out/runs.csv", &[("w", "2")], name);
-    let (means, counts) = (of_runs("get.latency.mean_ms"), of_runs("get.count"));
+    let per_run = |name| numbers(&folder, "out/runs.csv", &[("w", "2")], name);
+    let (means, counts) = (per_run("get.latency.mean_ms"), per_run("get.count"));
     let pooled = means.iter().zip(&counts).map(|(mean, count)| mean * count).sum::<f64>() / counts.iter().sum::<f64>();
     assert!((column(&folder, "get.latency.mean")[1] - pooled).abs() < 1e-4);
     says(&folder, "sweep unequal.json --require 'ops.success>90%' --by get.latency.mean", 0, &["W=1 has the lowest"]);
@@ -60,7 +60,7 @@ fn a_violated_expectation_has_the_range_of_all_seeds_and_each_run_that_violates_
 fn a_share_of_fresh_reads_meets_a_limit_only_with_enough_reads() {
     let folder = inputs();
     says(&folder, "run one-read.json --show fresh_at(0s)", 3, &["fresh_at(0s) too few", "needs 1,000 reads", "had 1;"]);
-    // Fifty reads come a second after a write each. They are all fresh, which shows 98 % and no more.
+    // Each of fifty reads comes one second after a write. All are fresh, which establishes only 98%.
     let group = |start: &str, kind: &str| {
         json!({ "name": kind, "start": start, "arrival": { "open": { "rate": "0.5/s", "spacing": "even" } },
             "keys": { "only": ["K"] }, "mix": { kind: 1 } })
@@ -97,8 +97,8 @@ fn a_mean_latency_of_quick_failures_meets_no_limit() {
 #[test]
 #[ignore = "slow"]
 fn no_guarantee_meets_a_bound_on_lost_items_while_writes_are_lost() {
-    let said = says(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 0, &["omits the items of"]);
-    assert!(!said.contains("guarantee"), "{said}");
+    let output = says(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 0, &["omits the items of"]);
+    assert!(!output.contains("guarantee"), "{output}");
 }
 
 #[test]
@@ -147,12 +147,12 @@ fn the_interval_of_a_percentile_holds_the_truth_or_has_no_upper_end() {
     (file["clients"][0]["rate"], file["warmup"], file["duration"]) = (json!("900/s"), json!("3s"), json!("8s"));
     folder.write("busy.json", file.to_string());
     // The time in an M/M/1 queue is exponential with the rate 1,000/s − 900/s.
-    let truth = 30.0 * std::f64::consts::LN_10;
-    let holds = |group: &u64| {
+    let true_p999 = 30.0 * std::f64::consts::LN_10;
+    let covers = |group: &u64| {
         folder.ok(&format!("sweep busy.json -q --force -o out --seeds {}..{}", 8 * group + 1, 8 * group + 8));
         let [low, high] = ["low", "high"].map(|end| format!("pooled.get.latency.p999_ms.{end}"));
         (numbers(&folder, "out/summary.csv", &[], &low)[0]..=numbers(&folder, "out/summary.csv", &[], &high)[0])
-            .contains(&truth)
+            .contains(&true_p999)
     };
-    assert!((0..40).filter(holds).count() >= 34);
+    assert!((0..40).filter(covers).count() >= 34);
 }

@@ -1,4 +1,4 @@
-//! A number is one cell, which screens, figures, pages, bounds, rankings and `compare` all read alike.
+//! Tests that terminal output, figures, pages, bounds, rankings and `compare` all read a metric from the same cell.
 
 use serde_json::Value as Json;
 
@@ -9,9 +9,9 @@ fn answer(folder: &Folder, command: &str) -> Json {
     folder.json("answer/summary.json")["answer"].clone()
 }
 
-/// The names of the settings in the order of the answer.
+/// Returns the setting names in ranked order.
 fn order(answer: &Json) -> Vec<&str> {
-    answer["settings"].as_array().unwrap().iter().map(|one| one["name"].as_str().unwrap()).collect()
+    answer["settings"].as_array().unwrap().iter().map(|setting| setting["name"].as_str().unwrap()).collect()
 }
 
 #[test]
@@ -33,9 +33,12 @@ fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
     assert!(!chosen.contains("ndecided"), "{chosen}");
     for (bound, with_off) in [("read_repair.writes<=0", "meets"), ("read_repair.writes>=1", "fails")] {
         let found = answer(&folder, &format!("sweep off.json --require {bound}"));
-        let off =
-            found["settings"].as_array().unwrap().iter().filter(|one| one["name"].to_string().contains("repair=off"));
-        assert_eq!(off.map(|one| &one["fit"]).collect::<Vec<_>>(), [with_off; 2], "{found}");
+        let off = found["settings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|setting| setting["name"].to_string().contains("repair=off"));
+        assert_eq!(off.map(|setting| &setting["fit"]).collect::<Vec<_>>(), [with_off; 2], "{found}");
     }
 }
 
@@ -47,13 +50,13 @@ fn a_percentile_with_too_few_samples_names_no_winner() {
     let found = answer(&folder, "sweep age.json --require ops.success>=99% --by get.latency.p999");
     assert_eq!(found["best"], Json::Array(Vec::new()), "{found}");
     assert_has_all(found["statement"].as_str().unwrap(), &["too few samples", "get.latency.p999"]);
-    // A choice first gives each candidate the seeds that its rank needs.
+    // `choose` first runs each candidate with as many seeds as the ranking needs.
     let chosen = answer(&folder, "choose age.json --require ops.success>=99% --by get.latency.p999 --budget 20");
     assert!(chosen["statement"].as_str().unwrap().starts_with("N=3 R=1 W=1 has the lowest"), "{chosen}");
-    assert!(chosen["settings"].as_array().unwrap().iter().all(|one| one["seeds"] == 20), "{chosen}");
+    assert!(chosen["settings"].as_array().unwrap().iter().all(|setting| setting["seeds"] == 20), "{chosen}");
 }
 
-/// The cells of a line, which stand at least two blanks apart.
+/// Splits a line into cells, which are separated by at least two spaces.
 fn cells_of(line: &str) -> Vec<&str> {
     line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect()
 }
@@ -69,8 +72,9 @@ fn compare_has_the_values_of_the_tables() {
     let tables = ["old", "new"].map(|side| {
         folder.ok(&format!("sweep compare-{side}.json --show siblings.p90 --show recovered.after -o {side}"));
         let columns = folder.json(&format!("{side}/summary.json"))["columns"].clone();
-        move |of: &str| {
-            columns.as_array().unwrap().iter().find(|one| one["of"] == of).unwrap()["cells"][0]["value"].as_f64()
+        move |path: &str| {
+            columns.as_array().unwrap().iter().find(|column| column["of"] == path).unwrap()["cells"][0]["value"]
+                .as_f64()
         }
     });
     let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
@@ -95,9 +99,9 @@ fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not
         let line = table.lines().find(|line| line.starts_with("| get P99 |")).unwrap_or_else(|| panic!("{table}"));
         line.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect::<Vec<_>>()
     };
-    let (there, back) = (row("compare hedged plain"), row("compare plain hedged"));
-    assert!(there[2].ends_with("% fail") && there[3].contains("worse; failures reach it"), "{there:?}");
-    assert!(back[1] == there[2] && back[3].contains("better"), "{back:?}");
+    let (forward, reverse) = (row("compare hedged plain"), row("compare plain hedged"));
+    assert!(forward[2].ends_with("% fail") && forward[3].contains("worse; failures reach it"), "{forward:?}");
+    assert!(reverse[1] == forward[2] && reverse[3].contains("better"), "{reverse:?}");
 }
 
 #[test]
@@ -106,7 +110,7 @@ fn a_percentile_that_failures_move_is_that_of_the_tables() {
     folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --set script=[] -o old");
     folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --show get.latency.p50 -o new");
     let columns = folder.json("new/summary.json")["columns"].as_array().unwrap().clone();
-    let median = columns.iter().find(|one| one["asked"] == true).unwrap()["cells"][0]["value"].as_f64().unwrap();
+    let median = columns.iter().find(|column| column["asked"] == true).unwrap()["cells"][0]["value"].as_f64().unwrap();
     let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
     let row = changes["rows"].as_array().unwrap().iter().find(|row| row["measure"] == "get P50").unwrap();
     assert!((row["new"].as_f64().unwrap() - median).abs() < 1e-3, "{row}: {median}");
@@ -139,17 +143,17 @@ fn a_zero_has_its_limit_unless_it_is_guaranteed() {
     }
 }
 
-/// Whether a view has this text as a cell, perhaps with a unit or a remark behind it.
+/// Returns whether `found` is the text `wanted`, optionally followed by a unit or a remark.
 fn is_cell(found: &str, wanted: &str) -> bool {
     found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(" ms") || rest.starts_with(" ("))
 }
 
-/// The texts of a figure.
+/// Returns the contents of an SVG's text elements.
 fn texts(svg: &str) -> Vec<String> {
     svg.split("</text>").map(|before| before.rsplit('>').next().unwrap().replace('\u{a0}', " ")).collect()
 }
 
-/// Python's tests read the same two files, and `page::` looks at the page in a browser.
+/// The Python tests read the same two files, and the tests in `tests/html` check the page in a browser.
 #[test]
 #[ignore = "slow"]
 fn each_kind_of_cell_has_one_text_in_all_views() {
@@ -159,36 +163,37 @@ fn each_kind_of_cell_has_one_text_in_all_views() {
     let rows = screen.lines().filter(|line| line.split_whitespace().take(2).eq(["on", "8"]));
     let mut on_screen: Vec<_> =
         rows.flat_map(|line| cells_of(line).split_off(2)).filter(|cell| *cell != "all").collect();
-    // The harms come before the numbers of `show`.
+    // The harm columns precede the metrics requested by `show`.
     on_screen.drain(..on_screen.len() - folder.table("cells.csv").len());
     let report = wide(&folder, &format!("{sweep} --format markdown"));
     let in_report: Vec<_> =
         report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2).collect();
     folder.ok("report new -o page.html");
     let page = crate::html::browser::data(&folder.read("page.html"));
-    let plot = |number: &str, kind: &str, file: &str| {
-        let options = ["plot", "new", "--y", number, "--kind", kind, "-o", file, "--text"];
+    let plot = |metric: &str, kind: &str, file: &str| {
+        let options = ["plot", "new", "--y", metric, "--kind", kind, "-o", file, "--text"];
         let output = run(&options[..if kind == "table" { 8 } else { 9 }], folder.path());
-        assert!(output.status.success(), "{number} as {kind}: {}", text(&output.stderr));
+        assert!(output.status.success(), "{metric} as {kind}: {}", text(&output.stderr));
         folder.read(file)
     };
-    for (at, row) in folder.table("cells.csv").iter().enumerate() {
-        let (number, wanted) = (&row["number"], &row["text"]);
-        let (table, cell) = (plot(number, "table", "table.md"), &page["asked"][at]["cells"][0]);
+    for (index, row) in folder.table("cells.csv").iter().enumerate() {
+        let (metric, wanted) = (&row["number"], &row["text"]);
+        let (table, cell) = (plot(metric, "table", "table.md"), &page["asked"][index]["cells"][0]);
         let in_table =
             table.lines().find(|line| line.starts_with("| on | 8 |")).expect(&table).split(" | ").nth(2).unwrap();
         let on_page = cell["text"].as_str().map_or_else(|| cell[0].to_string(), String::from);
-        let views = [("screen", on_screen[at]), ("CI report", in_report[at]), ("table", in_table), ("page", &on_page)];
+        let views =
+            [("screen", on_screen[index]), ("CI report", in_report[index]), ("table", in_table), ("page", &on_page)];
         for (view, found) in views {
             assert!(
                 is_cell(found.trim_end_matches([' ', '|']), wanted),
-                "{number} in the {view} is {found}, not {wanted}"
+                "{metric} in the {view} is {found}, not {wanted}"
             );
         }
         assert!(
-            plot(number, "table", "table.tex").contains(wanted.trim_start_matches("≥ ").replace('%', "\\%").as_str())
+            plot(metric, "table", "table.tex").contains(wanted.trim_start_matches("≥ ").replace('%', "\\%").as_str())
         );
-        assert!(texts(&plot(number, "heatmap", "map.svg")).iter().any(|found| is_cell(found, wanted)), "{number}");
+        assert!(texts(&plot(metric, "heatmap", "map.svg")).iter().any(|found| is_cell(found, wanted)), "{metric}");
     }
 }
 

@@ -1,4 +1,5 @@
-//! A time that the end of a run cuts off is not fast, in any view; and a time measures only what its label says.
+//! Tests censored times, which are cut off by the end of a run: no view shows them as short. Also tests that each
+//! time metric measures only what its label says.
 
 use dynamo_sim::{Scenario, Status};
 use rayon::prelude::*;
@@ -27,7 +28,7 @@ fn a_write_that_never_gets_its_copies_gives_a_lower_bound_and_keeps_a_cdf_below_
     says(&folder, "report out --text --show vulnerability.p50 --show vulnerability.max", 0, &["max ≥ 4,977 ms"]);
     says(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
     says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["lower bound", "rank last"]);
-    // Each key is written once, so the writes without N copies at the end are those that never had them.
+    // Each key is written once, so the writes with fewer than N replicas at the end are those that never had N.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
     assert_near(&[numbers(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
 }
@@ -55,10 +56,10 @@ fn results_of_an_earlier_format_do_not_show_pending_hints_as_drained() {
 fn gossip_rounds_do_not_count_streaming() {
     let folder = inputs();
     folder.ok("sweep gossip-data.json --seeds 3 -o out");
-    let [rounds, moves] =
-        ["gossip.convergence.rounds", "movement.time_ms"].map(|it| numbers(&folder, "out/summary.csv", &[], it));
+    let [rounds, moves] = ["gossip.convergence.rounds", "movement.time_ms"]
+        .map(|column| numbers(&folder, "out/summary.csv", &[], column));
     // Push-pull gossip informs 32 nodes in about log3(32) rounds.
-    assert!(rounds.iter().all(|own| *own == rounds[0] && (3.0..=4.0).contains(own)), "{rounds:?}");
+    assert!(rounds.iter().all(|count| *count == rounds[0] && (3.0..=4.0).contains(count)), "{rounds:?}");
     assert!(moves[2] > 10e3, "{moves:?}");
 }
 
@@ -78,8 +79,8 @@ fn a_fault_without_effect_does_not_restart_the_clock_of_hints() {
 fn a_full_scan_carries_the_same_values_as_the_trees() {
     let folder = inputs();
     folder.ok("sweep full-scan.json --where depth=10 --seeds 1 -o out");
-    let [trees, scan] =
-        ["bytes", "full_scan_bytes"].map(|it| numbers(&folder, "out/runs.csv", &[], &format!("anti_entropy.{it}")));
+    let [trees, scan] = ["bytes", "full_scan_bytes"]
+        .map(|metric| numbers(&folder, "out/runs.csv", &[], &format!("anti_entropy.{metric}")));
     // A list of 4,096 keys with their hashes takes 98 kB, and the trees never take more.
     assert!(
         trees.iter().zip(&scan).all(|(trees, scan)| (0.0..98_400.0).contains(&(scan - trees))),
@@ -96,19 +97,19 @@ fn an_observer_that_restarts_has_not_been_slow_to_detect() {
     }
 }
 
-/// Runs that end while hints, copies, gossip or suspicions are under way in some of their seeds.
+/// Generates a scenario that, for some seeds, ends while hints, replication, gossip or suspicions are still pending.
 fn ending_early(dice: &mut Dice) -> Json {
-    let (kind, what) = dice.pick(&[("crash", json!("1 of all")), ("cut", json!([["n1"], ["n2", "n3"]]))]);
-    let fault = json!({ "at": "200ms", "for": format!("{}ms", dice.between(500, 1_800)), kind: what });
+    let (kind, target) = dice.pick(&[("crash", json!("1 of all")), ("cut", json!([["n1"], ["n2", "n3"]]))]);
+    let fault = json!({ "at": "200ms", "for": format!("{}ms", dice.between(500, 1_800)), kind: target });
     json!({ "version": 2, "duration": "2s", "settle": dice.pick(&["0s", "300ms", "5s"]),
         "cluster": { "nodes": 5, "hints": { "scan_every": "500ms" }, "membership": { "gossip_every": "300ms" }, "storage": { "write": "1ms" } },
         "clients": [{ "rate": "150/s", "stop": "1900ms", "keys": 200, "mix": { "get": 1, "put": 2 } }],
         "script": [fault, { "at": "1s", "leave": "n5" }], "sweep": { "seeds": 6, "axes": { "w": [1, 2] } } })
 }
 
-/// What is wrong with the verdicts on a drawn time, and whether some run had cut it off.
-fn disagreements(draw: u64) -> (Vec<String>, bool) {
-    let mut dice = Dice::new(draw);
+/// Returns the inconsistencies found for a randomly chosen time metric, and whether any run censored it.
+fn disagreements(seed: u64) -> (Vec<String>, bool) {
+    let mut dice = Dice::new(seed);
     let names = "hints.drain_time hints.age_max vulnerability.max vulnerability.mean vulnerability.p90 convergence.time \
                  recovery.time movement.time gossip.convergence.time detection.mistake.max detection.latency.mean";
     let name = dice.pick(&names.split_whitespace().collect::<Vec<_>>());
@@ -117,14 +118,15 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
     says(&folder, &format!("sweep s.json --show {name} -o plain"), 0, &[]);
     let cells = |out: &str| {
         let summary = folder.json(&format!("{out}/summary.json"));
-        summary["columns"].as_array().unwrap().iter().find(|one| one["of"] == name).unwrap()["cells"].clone()
+        summary["columns"].as_array().unwrap().iter().find(|entry| entry["of"] == name).unwrap()["cells"].clone()
     };
     let rounded = |out: &str| {
-        let numbers =
-            |cell: &Json| ["value", "at_least", "runs_unfinished"].map(|key| cell[key].as_f64().map(|it| it as f32));
+        let numbers = |cell: &Json| {
+            ["value", "at_least", "runs_unfinished"].map(|key| cell[key].as_f64().map(|number| number as f32))
+        };
         cells(out).as_array().unwrap().iter().map(numbers).collect::<Vec<_>>()
     };
-    let (mut wrong, mut is_cut_off) = (Vec::new(), false);
+    let (mut errors, mut is_censored) = (Vec::new(), false);
     for command in [&["sweep"][..], &["choose", "--budget", "6"]] {
         let out = command[0];
         run(
@@ -132,53 +134,55 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
             folder.path(),
         );
         let summary = folder.json(&format!("{out}/summary.json"));
-        let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|one| one["fit"] == "meets");
-        let passed = summary["expect"].as_array().unwrap().iter().filter(|one| one["held"] == true);
-        for setting in met.chain(passed).map(|one| one["setting"].as_u64().unwrap() as usize) {
+        let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|entry| entry["fit"] == "meets");
+        let passed = summary["expect"].as_array().unwrap().iter().filter(|entry| entry["held"] == true);
+        for setting in met.chain(passed).map(|entry| entry["setting"].as_u64().unwrap() as usize) {
             let cell = &cells(out)[setting];
             let is_within = cell["value"].as_f64().is_some_and(|value| value < limit)
                 && (cell["runs_unfinished"].is_null() || name.ends_with("p90"));
-            wrong.extend((!is_within).then(|| format!("draw {draw}: {out} meets {bound} beside {cell}")));
+            errors.extend((!is_within).then(|| format!("draw {seed}: {out} meets {bound} beside {cell}")));
         }
     }
-    wrong.extend(
+    errors.extend(
         (rounded("sweep") != rounded("plain"))
-            .then(|| format!("draw {draw}: a bound changes {name}: {}", cells("sweep"))),
+            .then(|| format!("draw {seed}: a bound changes {name}: {}", cells("sweep"))),
     );
     for setting in ["0", "1"] {
         let column = format!("{name}_ms");
         let has_any = folder.read("plain/runs.csv").contains(&column);
-        let of =
+        let read_column =
             |file: &str| if has_any { numbers(&folder, file, &[("setting", setting)], &column) } else { Vec::new() };
-        let (mut runs, cell) = (of("plain/runs.csv"), &cells("plain")[setting.parse::<usize>().unwrap()]);
+        let (mut runs, cell) = (read_column("plain/runs.csv"), &cells("plain")[setting.parse::<usize>().unwrap()]);
         runs.sort_by(f64::total_cmp);
         let unfinished = runs.iter().filter(|time| time.is_infinite()).count() as u64;
         let counted = cell["runs_unfinished"].as_u64().unwrap_or(if cell["never"] == true { 6 } else { 0 });
         let median = runs.first().map(|_| runs[(runs.len() - 1) / 2].midpoint(runs[runs.len() / 2]));
-        let is_median = |stored: &f64| median.is_some_and(|own| own == *stored || (own - stored).abs() < 1e-5);
-        if counted != unfinished || !of("plain/summary.csv").iter().all(is_median) {
-            wrong.push(format!(
-                "draw {draw}: {name} is {cell} and {:?}, but the runs have {runs:?}",
-                of("plain/summary.csv")
+        let is_median =
+            |stored: &f64| median.is_some_and(|expected| expected == *stored || (expected - stored).abs() < 1e-5);
+        if counted != unfinished || !read_column("plain/summary.csv").iter().all(is_median) {
+            errors.push(format!(
+                "draw {seed}: {name} is {cell} and {:?}, but the runs have {runs:?}",
+                read_column("plain/summary.csv")
             ));
         }
-        is_cut_off |= unfinished > 0;
+        is_censored |= unfinished > 0;
     }
-    (wrong, is_cut_off)
+    (errors, is_censored)
 }
 
-/// `NUMBER_DRAWS=500` makes it a search.
+/// Set `NUMBER_DRAWS=500` for a wider search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
 #[ignore = "slow: a search"]
 fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
     let last = std::env::var("NUMBER_DRAWS").map_or(16, |draws| draws.parse().unwrap());
-    let (wrong, are_cut_off): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();
-    assert!(wrong.concat().is_empty(), "{}", wrong.concat().join("\n"));
-    assert!(are_cut_off.contains(&true) && are_cut_off.contains(&false));
+    let (errors, are_censored): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();
+    assert!(errors.concat().is_empty(), "{}", errors.concat().join("\n"));
+    assert!(are_censored.contains(&true) && are_censored.contains(&false));
 }
 
-/// A fault lasts until 1 s. If a put misses C, D keeps a hint for it, which it sends only when a step says so.
+/// Returns a scenario with a fault that lasts until 1 s. If the put misses C, then D stores a hint for it, which it
+/// sends only when a step tells it to.
 fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Scenario {
     let first = [
         json!({ "name": "first", "at": "100ms", "for": "900ms", *kind: target }),
@@ -215,13 +219,13 @@ fn a_second_fault_does_not_end_a_recovery() {
         ("link", json!({ "from": "A", "to": "C", "extra": "300ms" })),
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
-        let for_good = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
-        assert_run_says(&for_good, Status::Violated, "> 2.01 s");
+        let permanent = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
+        assert_run_says(&permanent, Status::Violated, "> 2.01 s");
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
-            let for_a_time = with_a_waiting_hint(first, &[second, send.clone()]);
+            let temporary = with_a_waiting_hint(first, &[second, send.clone()]);
             // The hint is gone just after 3 s, which the poll at 3.1 s sees.
-            assert_run_says(&for_a_time, Status::Passed, "recovered.after of first 2.1 s");
+            assert_run_says(&temporary, Status::Passed, "recovered.after of first 2.1 s");
         }
     }
 }
@@ -268,9 +272,9 @@ fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_
     let down_throughout = (("cut", json!([["C"], ["A", "B", "D"]])), "50ms");
     let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");
     let within_the_timeout = (("link", json!({ "from": "A", "to": "C", "extra": "1ms" })), "150ms");
-    for (first, at) in [down_throughout, on_no_side, within_the_timeout] {
-        let scenario = with_a_waiting_hint(&first, &[json!({ "at": at, "crash": "C" })]);
-        // That is the first poll.
+    for (first, crash_time) in [down_throughout, on_no_side, within_the_timeout] {
+        let scenario = with_a_waiting_hint(&first, &[json!({ "at": crash_time, "crash": "C" })]);
+        // The first poll is at 100 ms.
         assert_run_says(&scenario, Status::Passed, "recovered.after of first 100 ms");
     }
 }
@@ -280,11 +284,11 @@ fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_
 fn a_mean_or_median_of_lower_bounds_is_one_of_all_runs() {
     let folder = inputs();
     folder.ok("sweep vulnerable.json --seeds 5 --set expect=null --show vulnerability.mean --long -o out");
-    let mut leasts =
+    let mut lower_bounds =
         numbers(&folder, "out/slices.csv", &[("metric", "vulnerability.mean"), ("window", "all")], "at_least");
-    leasts.sort_by(f64::total_cmp);
-    for (over, least) in [("mean", leasts.iter().sum::<f64>() / 5.0), ("median", leasts[2])] {
-        for (limit, status) in [(least - 0.01, 1), (least + 0.01, 3)] {
+    lower_bounds.sort_by(f64::total_cmp);
+    for (over, lower_bound) in [("mean", lower_bounds.iter().sum::<f64>() / 5.0), ("median", lower_bounds[2])] {
+        for (limit, status) in [(lower_bound - 0.01, 1), (lower_bound + 0.01, 3)] {
             let expect = json!([{ "metric": "vulnerability.mean", "below": format!("{limit:.3}ms"), "over": over }]);
             says(&folder, &format!("sweep vulnerable.json --seeds 5 --set expect={expect}"), status, &[]);
         }

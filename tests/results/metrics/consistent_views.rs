@@ -1,4 +1,4 @@
-//! A number has one value in all views, counts all seeds, and never shows a failure as fast.
+//! Tests that a metric has the same value in all views, includes all seeds, and never shows a failure as fast.
 
 use super::{assert_near, drawn, numbers, report_data, says};
 use crate::common::{Folder, copy_of, has_all};
@@ -38,7 +38,7 @@ fn an_outage_is_a_failed_share_in_a_bucket_a_run_and_a_sweep() {
     // A get at ALL crosses to the other region and back.
     let times = drawn(&folder, "--x time --y get.latency.p99", &[("y_label", "P99 of gets with failures (ms)")]);
     assert!(!times.is_empty() && times.iter().all(|ms| *ms > 80.0), "{times:?}");
-    // `during` also has the gets that were answered while an earlier one was waiting for the other region.
+    // `during` also includes the gets that were answered while an earlier one was waiting for the other region.
     let cell = report_data(&folder)["numbers"]["get.latency.p99_ms in during"]["cells"][0].clone();
     assert!(cell["text"].as_str().unwrap().strip_suffix("% fail").unwrap().parse::<f64>().unwrap() > 95.0, "{cell}");
     says(&folder, "sweep two-faults.json --show 'get.latency.p99 in down'", 0, &["100% fail"]);
@@ -70,8 +70,8 @@ fn a_number_or_series_that_only_some_runs_recorded_is_lacking() {
 
 fn asked_cells(folder: &Folder, results: &str) -> Vec<serde_json::Value> {
     let summary = folder.json(&format!("{results}/summary.json"));
-    let asked = summary["columns"].as_array().unwrap().iter().filter(|column| column["asked"] == true);
-    asked.map(|column| column["cells"][0].clone()).collect()
+    let requested = summary["columns"].as_array().unwrap().iter().filter(|column| column["asked"] == true);
+    requested.map(|column| column["cells"][0].clone()).collect()
 }
 
 #[test]
@@ -116,8 +116,11 @@ fn a_region_has_the_numbers_of_its_only_group() {
     says(&folder, &format!("run region-visibility.json -o out --set duration=2s --set {series}"), 0, &[]);
     let summary = folder.json("out/summary.json");
     assert_eq!(summary["expect"][0]["value"], summary["expect"][1]["value"]);
-    let of = |cell| numbers(&folder, "out/series.csv", &[cell], "value");
-    assert!(of(("region", "a")).len() >= 2 && of(("region", "a")) == of(("client", "in_a")));
+    let series_values = |cell| numbers(&folder, "out/series.csv", &[cell], "value");
+    assert!(
+        series_values(("region", "a")).len() >= 2
+            && series_values(("region", "a")) == series_values(("client", "in_a"))
+    );
 }
 
 #[test]
@@ -126,8 +129,8 @@ fn a_stall_of_closed_clients_is_drawn_and_no_longer_bucket_is_advised() {
     let folder = inputs();
     for bucket in ["1s", "3s"] {
         folder.ok(&format!("run f3-advice-erases-a-stall.json -o out --force --set measure.bucket={bucket}"));
-        let said = says(&folder, "plot out --x time --y get.latency.p99", 0, &["closed clients"]);
-        assert!(!said.contains("would do"), "{said}");
+        let output = says(&folder, "plot out --x time --y get.latency.p99", 0, &["closed clients"]);
+        assert!(!output.contains("would do"), "{output}");
         let counts = drawn(&folder, "--x time --y get.latency.p99", &[("y_label", "Number of gets")]);
         assert!(counts.iter().any(|count| *count < 0.4 * counts[0]), "{counts:?}");
     }
@@ -138,7 +141,7 @@ fn a_hint_that_several_stand_ins_refuse_is_dropped_once() {
     let folder = inputs();
     says(&folder, r#"run dropped-hints.json -o out --set series=["hints.dropped"]"#, 0, &["hints.dropped 7"]);
     assert_eq!(numbers(&folder, "out/series.csv", &[], "value"), [6.0, 1.0]);
-    // With room for all ten, a refusal only passes a hint on.
+    // With room for all ten hints, a refusal only passes the hint to another node.
     says(&folder, "run dropped-hints.json --set cluster.hints.max_per_node=4", 0, &["hints.dropped 0"]);
 }
 
@@ -146,9 +149,9 @@ fn a_hint_that_several_stand_ins_refuse_is_dropped_once() {
 fn samples_of_a_level_do_not_say_always() {
     let folder = inputs();
     folder.ok("run one-write -o out");
-    let said =
+    let output =
         says(&folder, "plot out --figure timeline --no-title", 0, &["Pending hints: 0 at the end of each bucket"]);
-    assert!(!said.contains("always"), "{said}");
+    assert!(!output.contains("always"), "{output}");
 }
 
 #[test]
@@ -162,15 +165,15 @@ fn a_report_says_which_figure_it_leaves_out() {
 fn the_order_of_nodes_in_a_name_does_not_matter() {
     let folder = inputs();
     says(&folder, "sweep part.json --seeds 2 -o out --show 'hints.created at n3 n1'", 0, &[]);
-    let [one, other] =
+    let [first, second] =
         ["n3 n1", "n1 n3 n1"].map(|nodes| drawn(&folder, &format!("--y 'hints.created at {nodes}'"), &[]));
-    assert!(one == other && one[0] > 0.0);
+    assert!(first == second && first[0] > 0.0);
 }
 
 #[test]
 fn an_expectation_on_each_seed_shows_the_range_of_the_seeds() {
     let folder = inputs();
-    let said = says(
+    let output = says(
         &folder,
         r#"sweep part.json --seeds 3 --where w=1 --details -o out --set expect=[{"metric":"ops.count","at_least":1}]"#,
         0,
@@ -178,10 +181,10 @@ fn an_expectation_on_each_seed_shows_the_range_of_the_seeds() {
     );
     let mut counts = numbers(&folder, "out/runs.csv", &[], "ops.count");
     counts.sort_by(f64::total_cmp);
-    assert!(said.contains(&format!("{} to {} expected", counts[0], counts[2])), "{said}");
+    assert!(output.contains(&format!("{} to {} expected", counts[0], counts[2])), "{output}");
 }
 
-/// Some 300 hints wait, and five seconds deliver at most a few.
+/// About 300 hints are pending, and at most a few are delivered in five seconds.
 #[test]
 fn hints_that_are_still_pending_have_never_drained() {
     let file = r#"{ "version": 2, "duration": "4s", "settle": "4s", "sweep": { "seeds": 2 },

@@ -1,4 +1,5 @@
-//! Any percentile, any distribution, and levels over time, against values that arithmetic gives.
+//! Tests arbitrary percentiles, distributions and gauges over time against calculated values, and how `plot` draws
+//! them.
 
 use dynamo_sim::measure::metrics::{Kind, Metric, Narrowing};
 use serde_json::json;
@@ -14,7 +15,7 @@ fn the_p95_of_a_uniform_delay_is_an_expectation_a_series_and_a_stored_number() {
     says(&folder, "report out --text --show get.latency.p75 --show get.latency.p99.5", 0, &["p75 7.", "p99.5 9.9"]);
 }
 
-/// The chance that R of three exponential delays with a mean of 10 ms have ended.
+/// Returns the probability that at least `r` of three exponential delays with a mean of 10 ms have ended after `ms`.
 fn order_statistic(r: usize, ms: f64) -> f64 {
     let p = 1.0 - dynamo_sim::kernel::math::exp(-ms / 10.0);
     [3.0 * p * (1.0 - p) * (1.0 - p), 3.0 * p * p * (1.0 - p), p * p * p][r - 1..].iter().sum()
@@ -31,15 +32,16 @@ fn the_p95_the_cdf_and_the_tail_of_r_of_n_exponential_delays_are_their_order_sta
     for (r, label) in [(1, "1"), (2, "2"), (3, "3")] {
         let cells = [("r", label)];
         assert_near(&[order_statistic(r, drawn(&folder, "--y get.latency.p95", &cells)[0])], &[0.95], 0.005);
-        let (shares, times) = (drawn(&folder, "--y get.latency", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
-        let distance = times.iter().zip(&shares).map(|(ms, share)| (order_statistic(r, *ms) - share).abs());
-        assert!(shares.len() > 100 && distance.fold(0.0, f64::max) < 0.012, "R={r}");
-        let near_p999 = shares.iter().position(|share| *share > 0.999).unwrap();
+        let (fractions, times) =
+            (drawn(&folder, "--y get.latency", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
+        let distance = times.iter().zip(&fractions).map(|(ms, fraction)| (order_statistic(r, *ms) - fraction).abs());
+        assert!(fractions.len() > 100 && distance.fold(0.0, f64::max) < 0.012, "R={r}");
+        let near_p999 = fractions.iter().position(|fraction| *fraction > 0.999).unwrap();
         assert_near(&[1.0 - order_statistic(r, times[near_p999])], &[0.001], 0.5);
-        let (shares, times) =
+        let (fractions, times) =
             (drawn(&folder, "--y get.latency --tail", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
-        let at = shares.iter().position(|share| *share < 0.01).unwrap();
-        assert_near(&[1.0 - order_statistic(r, times[at])], &[shares[at]], 0.2);
+        let index = fractions.iter().position(|fraction| *fraction < 0.01).unwrap();
+        assert_near(&[1.0 - order_statistic(r, times[index])], &[fractions[index]], 0.2);
     }
 }
 
@@ -61,11 +63,11 @@ fn divergent_keys_after_an_outage_are_those_that_were_written_meanwhile() {
             r#"--set script.outage.for={seconds}s --set duration=62s --set series=["divergent_keys.max","divergent_keys.mean"]"#
         );
         folder.ok(&format!("sweep r6.json --where ae=off --force -o out {set}"));
-        let [most, mean] =
+        let [max, mean] =
             ["max", "mean"].map(|stat| drawn(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
         // The node owns 600 of 1,000 keys, and each is written every 50 s.
         let expected = 600.0 * (1.0 - dynamo_sim::kernel::math::exp(-(seconds as f64) / 50.0));
-        assert_near(&[most[10 + seconds]], &[expected], 0.1);
+        assert_near(&[max[10 + seconds]], &[expected], 0.1);
         assert!(mean[..10 + seconds].iter().all(|keys| *keys < 0.1) && mean[10 + seconds] > 0.7 * expected, "{mean:?}");
     }
 }
@@ -89,17 +91,17 @@ fn levels_and_writes_count_in_the_bucket_in_which_they_are() {
         0,
         &[],
     );
-    let of = |metric| numbers(&folder, "out/series.csv", &[("metric", metric)], "value");
+    let series_values = |metric| numbers(&folder, "out/series.csv", &[("metric", metric)], "value");
     // The put is acknowledged at 14 ms, D has its hint from 112 ms, A returns at 300 ms and has the write at 366.5 ms.
-    assert_eq!(of("hints.held_max")[..9], [0.0, 0.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.0]);
-    assert_eq!(of("divergent_keys.end")[..8], [0.0, 0.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0]);
-    assert_eq!(of("copies.at_ack.mean"), [2.0]);
+    assert_eq!(series_values("hints.held_max")[..9], [0.0, 0.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.0]);
+    assert_eq!(series_values("divergent_keys.end")[..8], [0.0, 0.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0]);
+    assert_eq!(series_values("copies.at_ack.mean"), [2.0]);
     assert_near(
         &numbers(&folder, "out/series.csv", &[("metric", "vulnerability.max"), ("at_ms", "0.0")], "value"),
         &[352.5],
         0.001,
     );
-    assert_near(&of("stored.share")[..1], &[1.0 / 3.0], 1e-5);
+    assert_near(&series_values("stored.share")[..1], &[1.0 / 3.0], 1e-5);
 }
 
 #[test]
@@ -111,8 +113,8 @@ fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_so
     // The node that leaves has no data, so 63 members are left at once.
     assert_near(&informed[4..7], &[1.0, 1.0 / 63.0, 2.0 / 63.0], 1e-4);
     assert_near(&agreement[4..6], &[1.0, 61.0 / 63.0], 1e-6);
-    let of_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
-    assert_near(&[agreement.into_iter().fold(1.0, f64::min)], &[of_run], 1e-5);
+    let whole_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
+    assert_near(&[agreement.into_iter().fold(1.0, f64::min)], &[whole_run], 1e-5);
 }
 
 #[test]
@@ -159,8 +161,8 @@ fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_win
 fn plot_names_what_to_look_at_and_examples_show_their_claim() {
     let folder = copy_of(&["numbers"]);
     folder.ok("run join-waits-for-the-disk -o out");
-    let said = says(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
-    assert!(!said.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{said}");
+    let output = says(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
+    assert!(!output.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{output}");
     says(&folder, "run one-write", 0, &["hints.created at D 1"]);
     says(
         &folder,
@@ -172,7 +174,7 @@ fn plot_names_what_to_look_at_and_examples_show_their_claim() {
     assert!(folder.ok("run dropped-hints.json").starts_with("dropped-hints: "));
 }
 
-/// A run in which nearly every metric has data.
+/// Returns a scenario in which nearly every metric has data.
 fn busy(figures: &[serde_json::Value]) -> String {
     let group = |name: &str, mix| json!({ "name": name, "count": 4, "rate": "300/s", "keys": 4, "mix": mix, "retries": 1, "location": format!("region:{name}") });
     json!({ "version": 2, "duration": "4s", "settle": "1s", "show": { "figures": figures },
@@ -184,14 +186,14 @@ fn busy(figures: &[serde_json::Value]) -> String {
     .to_string()
 }
 
-/// One metric for each row of the table, and each kind of load.
+/// Returns one metric per `Metric` variant, except that all balance metrics are kept.
 fn rows_of_metrics() -> Vec<Metric> {
-    let mut all = Metric::all();
-    all.dedup_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other) && !one.is_of_balance());
-    all
+    let mut metrics = Metric::all();
+    metrics.dedup_by(|a, b| std::mem::discriminant(a) == std::mem::discriminant(b) && !a.is_of_balance());
+    metrics
 }
 
-/// The view of a metric as a figure, and whether what the metric is allows it.
+/// Returns the figure that shows `metric` in `view`, and whether the kind of metric supports that view.
 fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
     let name = if metric.needs_node() && view != "node" { format!("{metric} at n1") } else { metric.to_string() };
     let is_level = matches!(metric.kind(), Kind::Level(_));
@@ -204,7 +206,7 @@ fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
             (json!({ "y": name, "x": view }), metric.has_nodes() && metric.is_of_balance() == metric.needs_node())
         }
         _ => (
-            json!({ "y": metric.distribution().map_or(name, |of| of.path()), "tail": metric.distribution().is_none() }),
+            json!({ "y": metric.distribution().map_or(name, |distribution| distribution.path()), "tail": metric.distribution().is_none() }),
             metric.kind() == Kind::Distribution,
         ),
     }
@@ -223,7 +225,7 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
                 continue;
             }
             let refusal = dynamo_sim::Scenario::from_text(&busy(&[figure]))
-                .and_then(|it| it.validate())
+                .and_then(|scenario| scenario.validate())
                 .err()
                 .map(|error| error.to_string());
             let reasons = [
@@ -232,7 +234,7 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
                 "a balance compares",
             ];
             assert!(
-                refusal.as_ref().is_some_and(|text| reasons.iter().any(|why| text.contains(why))),
+                refusal.as_ref().is_some_and(|text| reasons.iter().any(|reason| text.contains(reason))),
                 "{metric} by {kind}: {refusal:?}"
             );
         }
@@ -242,15 +244,15 @@ fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
     folder.ok("plot out --format csv -o drawn");
     let (summary, files) = (folder.json("out/summary.json"), folder.files("drawn"));
     let measured: Vec<_> =
-        (0..figures.len()).filter(|at| summary["metrics"][metrics[*at].column()].is_number()).collect();
+        (0..figures.len()).filter(|index| summary["metrics"][metrics[*index].column()].is_number()).collect();
     let missing: Vec<_> = measured
         .iter()
-        .filter(|at| !files.keys().any(|name| name.ends_with(&format!("figure-{}.csv", **at + 1))))
+        .filter(|index| !files.keys().any(|name| name.ends_with(&format!("figure-{}.csv", **index + 1))))
         .collect();
     assert!(
         measured.len() > 200 && missing.is_empty(),
         "{:?}",
-        missing.iter().map(|at| figures[**at].to_string()).collect::<Vec<_>>()
+        missing.iter().map(|index| figures[**index].to_string()).collect::<Vec<_>>()
     );
 }
 
@@ -295,7 +297,10 @@ fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
         let plain = outcome(&folder, figure);
         assert_eq!(plain.0, 0, "{figure}: {}", plain.1);
         ignored.extend(
-            options.split('|').map(|option| format!("{figure} {option}")).filter(|all| outcome(&folder, all) == plain),
+            options
+                .split('|')
+                .map(|option| format!("{figure} {option}"))
+                .filter(|arguments| outcome(&folder, arguments) == plain),
         );
     }
     assert!(ignored.is_empty(), "{ignored:#?}");

@@ -1,17 +1,18 @@
-//! Numbers in large runs and at the edges of windows, as the command line gives them.
+//! Tests the metrics that the command line reports for large runs and at window boundaries.
 
 use serde_json::Value as Json;
 
 use super::says;
 use crate::common::{Folder, copy_of};
 
-/// The cells of the numbers that a command was asked to show, in its first setting.
+/// Runs `command` with `--show` for each name, and returns those cells for the first setting.
 fn cells<const N: usize>(folder: &Folder, command: &str, names: [&str; N]) -> [Json; N] {
     let shown: String = names.iter().map(|name| format!(" --show '{name}'")).collect();
     says(folder, &format!("{command}{shown} --set expect=[] -o out --force"), 0, &[]);
     let columns = folder.json("out/summary.json")["columns"].as_array().unwrap().clone();
-    let name = |one: &Json| format!("{} {}", one["of"].as_str().unwrap(), one["narrowed"].as_str().unwrap_or(""));
-    names.map(|wanted| columns.iter().find(|one| name(one).trim() == wanted).expect(wanted)["cells"][0].clone())
+    let name =
+        |column: &Json| format!("{} {}", column["of"].as_str().unwrap(), column["narrowed"].as_str().unwrap_or(""));
+    names.map(|wanted| columns.iter().find(|column| name(column).trim() == wanted).expect(wanted)["cells"][0].clone())
 }
 
 fn values<const N: usize>(command: &str, names: [&str; N]) -> [f64; N] {
@@ -69,7 +70,7 @@ fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
 
 #[test]
 fn a_percentile_of_hours_is_not_the_end_of_a_histogram() {
-    // Writes come evenly over 7 h, and those of the first 4 min of the outage wait longest.
+    // Writes arrive evenly over 7 h, and those in the first 4 min of the outage wait longest.
     let [p99] = values("run long-outage.json", ["vulnerability.p99"]);
     assert!((p99 / 1e3 - (6.0 * 3600.0 - 0.01 * 7.0 * 3600.0)).abs() < 150.0, "{p99}");
 }
@@ -120,7 +121,7 @@ fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
 #[test]
 fn the_exact_pairs_of_one_group_do_not_hide_the_reads_of_another() {
     let [all, app, probe] = values("run pairs.json", ["fresh_at(0s)", "fresh_at(0s) of app", "fresh_at(0s) of probe"]);
-    // They have 1,000 and 300 reads a second.
+    // `app` reads 1,000 times per second, and `probe` 300 times.
     assert!(probe == 1.0 && (all - (app + 0.3) / 1.3).abs() < 0.02, "{all} {app}");
     let folder = copy_of(&["numbers"]);
     folder.run(r#"run pairs.json --set series=["fresh_at(0s)"] --set measure.bucket=1s -o out"#);
@@ -140,8 +141,8 @@ fn the_late_reads_of_one_group_do_not_hide_a_group_that_reads_at_once() {
 
 #[test]
 fn a_failure_counts_once_for_a_fault_that_repeats() {
-    let [of_step, all] = values("run flap.json", ["faults.failures of flap", "faults.failures"]);
-    assert_eq!(of_step, all);
+    let [for_step, total] = values("run flap.json", ["faults.failures of flap", "faults.failures"]);
+    assert_eq!(for_step, total);
 }
 
 #[test]
@@ -161,7 +162,8 @@ fn the_windows_of_a_file_are_no_faults() {
     let folder = copy_of(&["numbers"]);
     let [during] = cells(&folder, "sweep chaos-windows.json --axis r=3,1", ["get.success in during"]);
     folder.ok("plot out --figure availability -o worst.csv");
-    let drawn = folder.table("worst.csv");
-    let is_it = |text: &String| text.parse().is_ok_and(|it: f64| (it - during["value"].as_f64().unwrap()).abs() < 1e-4);
-    assert!(drawn.iter().flat_map(|row| row.values()).any(is_it), "{during}: {drawn:?}");
+    let plotted = folder.table("worst.csv");
+    let matches_during =
+        |text: &String| text.parse().is_ok_and(|value: f64| (value - during["value"].as_f64().unwrap()).abs() < 1e-4);
+    assert!(plotted.iter().flat_map(|row| row.values()).any(matches_during), "{during}: {plotted:?}");
 }

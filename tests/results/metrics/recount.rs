@@ -1,4 +1,5 @@
-//! Draws scenarios and names, works each number out from the histories of the runs, and compares all views with it.
+//! Generates random scenarios and metric queries, recomputes each value from the run histories, and compares every
+//! view with it.
 
 use std::collections::BTreeMap;
 
@@ -19,22 +20,22 @@ struct Operation {
 }
 
 fn operations(history: &str) -> Vec<Operation> {
-    let mut all = BTreeMap::new();
+    let mut by_id = BTreeMap::new();
     for event in history.lines().map(|line| serde_json::from_str::<Json>(line).unwrap()) {
-        let (Some(op), Some(at)) = (event["op"].as_u64(), event["at_ns"].as_u64()) else { continue };
+        let (Some(op), Some(at_ns)) = (event["op"].as_u64(), event["at_ns"].as_u64()) else { continue };
         let text = |key: &str| event[key].as_str().unwrap().split('/').next().unwrap().to_string();
         if event["event"] == "invoke" {
             let (kind, group) = (text("kind"), text("client"));
-            all.insert(op, Operation { kind, group, began_ns: at, ms: f64::INFINITY, outcome: String::new() });
+            by_id.insert(op, Operation { kind, group, began_ns: at_ns, ms: f64::INFINITY, outcome: String::new() });
         } else if event["event"] == "return" {
-            let own: &mut Operation = all.get_mut(&op).unwrap();
-            (own.ms, own.outcome) = ((at - own.began_ns) as f64 / 1e6, text("outcome"));
+            let operation: &mut Operation = by_id.get_mut(&op).unwrap();
+            (operation.ms, operation.outcome) = ((at_ns - operation.began_ns) as f64 / 1e6, text("outcome"));
         }
     }
-    all.into_values().collect()
+    by_id.into_values().collect()
 }
 
-/// The seed decides whether the fault hits a replica of the only key, so seeds are unequal. `mid` is the second bucket.
+/// The seed decides whether the fault hits a replica of the only key, so seeds differ. `mid` is the second bucket.
 fn scenario(dice: &mut Dice) -> Json {
     let (kind, fault) = dice.pick(&[
         ("pause", json!({ "nodes": "1 of all" })),
@@ -75,12 +76,12 @@ impl Value {
             .unwrap_or(Value::Unknown)
     }
 
-    /// A figure has no mark where failures reach a percentile.
+    /// Returns the value as a figure shows it. A figure has no mark where failures reach a percentile.
     fn as_drawn(self) -> Value {
         if let Value::Failed(_) = self { Value::Unknown } else { self }
     }
 
-    /// Histograms have three digits.
+    /// Compares with a tolerance, because histograms have three significant digits.
     fn is_near(self, other: Value) -> bool {
         match (self, other) {
             (Value::Number(a), Value::Number(b)) | (Value::Failed(a), Value::Failed(b)) => (a - b).abs() <= 0.002 * b,
@@ -109,29 +110,33 @@ impl Name {
             "mid" => 1_000..2_000,
             _ => 0..3_000,
         };
-        let all = runs.iter().flatten().filter(|one| {
-            ["ops", &one.kind].contains(&self.op)
-                && ["", &one.group].contains(&self.group)
-                && time.contains(&(one.began_ns / 1_000_000))
+        let selected = runs.iter().flatten().filter(|operation| {
+            ["ops", &operation.kind].contains(&self.op)
+                && ["", &operation.group].contains(&self.group)
+                && time.contains(&(operation.began_ns / 1_000_000))
         });
-        if self.metric.starts_with("latency") && all.clone().map(|one| one.outcome == "ok").max() == Some(false) {
+        if self.metric.starts_with("latency")
+            && selected.clone().map(|operation| operation.outcome == "ok").max() == Some(false)
+        {
             return Value::Failed(1.0);
         }
-        let all = all.filter(|one| one.outcome == "ok" || !self.metric.starts_with("latency_ok"));
-        let count = all.clone().count() as f64;
-        let with = |outcome: &str| all.clone().filter(|one| one.outcome == outcome).count() as f64;
+        let selected = selected.filter(|operation| operation.outcome == "ok" || !self.metric.starts_with("latency_ok"));
+        let count = selected.clone().count() as f64;
+        let count_outcome =
+            |outcome: &str| selected.clone().filter(|operation| operation.outcome == outcome).count() as f64;
         let percent: usize = match self.metric {
             "count" => return Value::Number(count / runs.len() as f64),
-            "failures.timeout" => return Value::Number(with("timeout") / runs.len() as f64),
+            "failures.timeout" => return Value::Number(count_outcome("timeout") / runs.len() as f64),
             _ if count == 0.0 => return Value::Unknown,
-            "success" => return Value::Number(with("ok") / count),
-            "latency_ok.mean" => return Value::Number(all.map(|one| one.ms).sum::<f64>() / count),
+            "success" => return Value::Number(count_outcome("ok") / count),
+            "latency_ok.mean" => return Value::Number(selected.map(|operation| operation.ms).sum::<f64>() / count),
             percentile => percentile.rsplit(".p").next().unwrap().parse().unwrap(),
         };
-        let mut times: Vec<_> = all.clone().filter(|one| one.outcome == "ok").map(|one| one.ms).collect();
+        let mut times: Vec<_> =
+            selected.clone().filter(|operation| operation.outcome == "ok").map(|operation| operation.ms).collect();
         times.sort_by(f64::total_cmp);
         match times.get((percent * count as usize).div_ceil(100) - 1) {
-            None => Value::Failed(1.0 - with("ok") / count),
+            None => Value::Failed(1.0 - count_outcome("ok") / count),
             Some(_) if (count as usize) * (100 - percent) < 1_000 => Value::Unknown,
             Some(ms) => Value::Number(*ms),
         }
@@ -141,7 +146,7 @@ impl Name {
 struct Case {
     folder: Folder,
     name: Name,
-    /// By setting, then by seed.
+    /// Indexed by setting, then by seed.
     runs: [Vec<Vec<Operation>>; 2],
     wrong: Vec<String>,
 }
@@ -182,16 +187,17 @@ impl Case {
 
     fn cell(&self, results: &str, name: Name, setting: usize) -> Value {
         let summary = self.folder.json(&format!("{results}/summary.json"));
-        let text = |one: &Json| format!("{} {}", one["of"].as_str().unwrap(), one["narrowed"].as_str().unwrap_or(""));
-        let column = summary["columns"].as_array().unwrap().iter().find(|one| text(one).trim() == name.text());
+        let text =
+            |entry: &Json| format!("{} {}", entry["of"].as_str().unwrap(), entry["narrowed"].as_str().unwrap_or(""));
+        let column = summary["columns"].as_array().unwrap().iter().find(|entry| text(entry).trim() == name.text());
         Value::of_cell(&column.expect("it was asked for")["cells"][setting])
     }
 
     fn tables(&mut self) {
         for (setting, r) in READ_QUORUMS.into_iter().enumerate() {
             self.compare("table", self.cell("out", self.name, setting), self.name.value(&self.runs[setting]));
-            let of_one_run = self.name.value(&self.runs[setting][..1]);
-            self.compare("one run", self.cell(&format!("r{r}-1"), self.name, 0), of_one_run);
+            let single_run = self.name.value(&self.runs[setting][..1]);
+            self.compare("one run", self.cell(&format!("r{r}-1"), self.name, 0), single_run);
             let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| {
                 match self.cell("out", Name { metric, ..self.name }, setting) {
                     Value::Number(ms) => ms,
@@ -202,52 +208,52 @@ impl Case {
         }
     }
 
-    /// What `plot` says, and its mark for each setting among those at `x`.
+    /// Returns the output of `plot` and the value that it plots for each setting, at `x` if given.
     fn plot(&self, arguments: &[&str], x: Option<&str>) -> (String, [Value; 2]) {
         let output = run(&[&["plot", "--no-title", "-o", "p.csv"], arguments].concat(), self.folder.path());
-        let said = one_line(&printed(&output));
+        let text = one_line(&printed(&output));
         let mark = |r| {
             let rows = if status(&output) == 0 { self.folder.table("p.csv") } else { Vec::new() };
-            // Further panels show the failures and stalls behind a latency.
-            let own = rows.iter().filter(|row| row["y_label"] == rows[0]["y_label"]);
-            let mut own = own.filter(|row| row["r"] == r && x.is_none_or(|x| row["x"] == x));
-            own.find_map(|row| row["y"].parse().ok()).map_or(Value::Unknown, Value::Number)
+            // Further panels show the failures and stalls that explain a latency.
+            let panel_rows = rows.iter().filter(|row| row["y_label"] == rows[0]["y_label"]);
+            let mut panel_rows = panel_rows.filter(|row| row["r"] == r && x.is_none_or(|x| row["x"] == x));
+            panel_rows.find_map(|row| row["y"].parse().ok()).map_or(Value::Unknown, Value::Number)
         };
-        (said, READ_QUORUMS.map(mark))
+        (text, READ_QUORUMS.map(mark))
     }
 
     fn figures(&mut self) {
         let name = self.name;
         let [whole, any_time, any_group] =
             [name, Name { window: "", ..name }, Name { group: "", ..name }].map(Name::text);
-        let mut ways = vec![(vec!["out", "--y", &whole], None), (vec!["out", "--figure", "own"], None)];
+        let mut invocations = vec![(vec!["out", "--y", &whole], None), (vec!["out", "--figure", "own"], None)];
         if !name.window.is_empty() {
-            ways.push((vec!["out", "--y", &any_time, "--window", name.window], None));
-            ways.push((vec!["out", "--y", &any_time, "--x", "window"], Some(name.window)));
+            invocations.push((vec!["out", "--y", &any_time, "--window", name.window], None));
+            invocations.push((vec!["out", "--y", &any_time, "--x", "window"], Some(name.window)));
         }
         if !name.group.is_empty() {
-            ways.push((vec!["out", "--y", &any_group, "--x", "client"], Some(name.group)));
+            invocations.push((vec!["out", "--y", &any_group, "--x", "client"], Some(name.group)));
         }
         // Series keep no histograms, so a percentile over time is a median of the runs.
         if name.window == "mid" && !name.metric.contains(".p") {
-            ways.push((vec!["out", "--y", &any_time, "--x", "time"], Some("1.5")));
+            invocations.push((vec!["out", "--y", &any_time, "--x", "time"], Some("1.5")));
         }
-        for (arguments, x) in ways {
-            let (said, marks) = self.plot(&arguments, x);
+        for (arguments, x) in invocations {
+            let (output, marks) = self.plot(&arguments, x);
             for (setting, mark) in marks.into_iter().enumerate() {
                 let expected = name.value(&self.runs[setting]);
                 self.compare(&arguments.join(" "), mark, expected.as_drawn());
-                let hides_failures = matches!(expected, Value::Failed(_)) && !said.contains("% fail");
-                self.wrong.extend(hides_failures.then(|| format!("{arguments:?} has no failed share: {said}")));
+                let hides_failures = matches!(expected, Value::Failed(_)) && !output.contains("% fail");
+                self.wrong.extend(hides_failures.then(|| format!("{arguments:?} has no failed share: {output}")));
             }
         }
     }
 
     fn report(&mut self) {
         let (data, name) = (report_data(&self.folder), self.name);
-        let asked = data["asked"].as_array().unwrap().iter().find(|one| one["name"] == name.text()).unwrap();
+        let requested = data["asked"].as_array().unwrap().iter().find(|column| column["name"] == name.text()).unwrap();
         for setting in 0..2 {
-            let (cell, expected) = (&asked["cells"][setting], name.value(&self.runs[setting]));
+            let (cell, expected) = (&requested["cells"][setting], name.value(&self.runs[setting]));
             // The text has three digits.
             let percent = cell["text"].as_str().and_then(|text| text.strip_suffix("% fail")?.parse::<f64>().ok());
             let found = match (percent, expected) {
@@ -258,15 +264,15 @@ impl Case {
         }
     }
 
-    /// Bounds on both sides of the value of each setting, in each command that takes one.
+    /// Checks `sweep` and `choose` with a bound just below the larger of the two settings' values.
     fn bounds(&mut self) {
         let (name, text) = (self.name, self.name.text());
         let values = [0, 1].map(|setting| name.value(&self.runs[setting]));
         let (is_time, more_is_better) =
             (name.metric.starts_with("latency"), ["count", "success"].contains(&name.metric));
         let numbers =
-            values.into_iter().filter_map(|value| if let Value::Number(it) = value { Some(it) } else { None });
-        let limit = numbers.reduce(f64::max).filter(|most| *most > 0.0).unwrap_or(1.0) * 0.99;
+            values.into_iter().filter_map(|value| if let Value::Number(number) = value { Some(number) } else { None });
+        let limit = numbers.reduce(f64::max).filter(|max| *max > 0.0).unwrap_or(1.0) * 0.99;
         let bound =
             format!("{text} {} {limit:.6}{}", if more_is_better { ">" } else { "<" }, if is_time { "ms" } else { "" });
         let is_beyond = |value: Value| match value {
@@ -280,9 +286,10 @@ impl Case {
             if values.iter().any(|value| *value != Value::Unknown) {
                 self.compare("--require", self.cell("bounded", name, setting), value);
             }
-            let own = answer["settings"].as_array().unwrap().iter().find(|one| one["setting"] == setting).unwrap();
-            if let (Some(judged), Value::Number(_)) = (own["bounds"][0]["value"].as_f64(), value) {
-                self.compare("verdict", Value::Number(judged), value);
+            let verdict =
+                answer["settings"].as_array().unwrap().iter().find(|entry| entry["setting"] == setting).unwrap();
+            if let (Some(checked), Value::Number(_)) = (verdict["bounds"][0]["value"].as_f64(), value) {
+                self.compare("verdict", Value::Number(checked), value);
             }
         }
         if let ([Value::Number(a), Value::Number(b)], [first, second]) =
@@ -297,16 +304,16 @@ impl Case {
             let options = ["--require", &bound, "--show", &text, "-o", "judged", "--force"];
             run(&[&[verb, "plain.json", seeds, "6"], &options[..]].concat(), self.folder.path());
             let summary = self.folder.json("judged/summary.json");
-            let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|one| one["fit"] == "meets");
-            let passed = summary["expect"].as_array().unwrap().iter().filter(|one| one["held"] == true);
-            for setting in met.chain(passed).map(|one| one["setting"].as_u64().unwrap() as usize) {
+            let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|entry| entry["fit"] == "meets");
+            let passed = summary["expect"].as_array().unwrap().iter().filter(|entry| entry["held"] == true);
+            for setting in met.chain(passed).map(|entry| entry["setting"].as_u64().unwrap() as usize) {
                 let shown = self.cell("judged", name, setting);
                 self.wrong.extend(is_beyond(shown).then(|| format!("{verb} meets {bound} beside {shown:?}")));
             }
         }
     }
 
-    /// `summary.csv` has the pooled percentiles, and medians of the runs for all else.
+    /// Checks `summary.csv`, which has pooled percentiles and, for all other metrics, medians over the runs.
     fn files(&mut self) {
         let whole = Name { window: "", group: "", ..self.name };
         let pooled = Name { op: "get", metric: "latency.p50", ..whole };
@@ -316,44 +323,46 @@ impl Case {
                 self.compare("summary.csv", number("pooled.get.latency.p50_ms"), expected);
             }
             let success = Name { metric: "success", ..whole };
-            let of_run = |run| if let Value::Number(share) = success.value(run) { Some(share) } else { None };
-            let mut shares: Vec<_> = self.runs[setting].chunks(1).filter_map(of_run).collect();
+            let run_success = |run| if let Value::Number(share) = success.value(run) { Some(share) } else { None };
+            let mut shares: Vec<_> = self.runs[setting].chunks(1).filter_map(run_success).collect();
             shares.sort_by(f64::total_cmp);
             let median = Value::Number(shares[(shares.len() - 1) / 2].midpoint(shares[shares.len() / 2]));
             self.compare("median", number(&success.text()), median);
         }
     }
 
-    /// Only the first runs are asked for the number. The results must then answer as if none had been.
+    /// Checks an extended sweep in which only the first runs recorded the metric. The results must behave as if no run
+    /// had.
     fn extended(&mut self) {
         let name = self.name.text();
         says(&self.folder, &format!("sweep plain.json -o grown --seeds 2 --show '{name}'"), 0, &[]);
-        let [(_, grown), (said, fresh)] = ["grown", "fresh"].map(|out| {
+        let [(_, grown), (output, fresh)] = ["grown", "fresh"].map(|out| {
             self.folder.ok(&format!("sweep plain.json -o {out}"));
             self.plot(&[out, "--y", &name], None)
         });
         for setting in 0..2 {
             self.compare("extended", grown[setting], fresh[setting]);
-            if fresh[setting] != Value::Unknown && !said.contains("Medians") {
+            if fresh[setting] != Value::Unknown && !output.contains("Medians") {
                 self.compare("not asked for", fresh[setting], self.name.value(&self.runs[setting]));
             }
         }
     }
 }
 
-/// `NUMBER_DRAWS=500` makes it a search.
+/// Set `NUMBER_DRAWS=500` for a wider search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
 #[ignore = "slow: a search"]
 fn all_views_of_a_drawn_number_agree_with_the_histories() {
-    let mut wrong = Vec::new();
+    let mut errors = Vec::new();
     let last = std::env::var("NUMBER_DRAWS").map_or(search_size(1, 4), |draws| draws.parse().unwrap());
-    // In 194 a bucket has no operation of the group. In 312 one setting fails, and the other has too few samples.
+    // In case 194, a bucket has no operation from the group. In 312, one setting fails and the other has too few
+    // samples.
     for draw in (1..=last).chain([194, 312]) {
         let mut case = Case::new(draw);
         let views = [Case::tables, Case::figures, Case::report, Case::bounds, Case::files, Case::extended];
         views.iter().for_each(|compare| compare(&mut case));
-        wrong.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));
+        errors.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
 }

@@ -1,4 +1,4 @@
-//! A scenario carries its table and its figures.
+//! Tests the `show` section, in which a scenario selects its table columns and figures.
 
 use super::{CUT, cut_with, says};
 use crate::common::folder;
@@ -22,17 +22,17 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
     assert!(!screen.contains("get P") && screen.contains("failed"), "{screen}");
     assert_eq!(plain.json("out/manifest.json")["digests"], shown.json("out/manifest.json")["digests"]);
     let commands = screen.split(" Tail: ").next().expect("there is output");
-    let advised = says(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
-    assert_eq!(advised.matches(".svg").count(), 3);
+    let plot_output = says(&shown, commands.rsplit("dynamo-sim ").next().expect("there is a command"), 0, &[]);
+    assert_eq!(plot_output.matches(".svg").count(), 3);
     let [before, after] = [&plain, &shown].map(|folder| folder.ok("plot out --format csv"));
     assert!(before.lines().filter(|line| line.ends_with(".csv")).all(|file| after.contains(file)), "{after}");
     let mut axes: Vec<_> = shown.table("figures/speed.csv").into_iter().map(|row| row["y_label"].clone()).collect();
     axes.dedup();
     assert!(axes.len() == 2 && axes[0] == "Latency (ms)", "{axes:?}");
     shown.ok("report out");
-    let places = ["\"figure-outage\"", "<details id=\"more-figures\"", "\"figure-scorecard\""]
+    let positions = ["\"figure-outage\"", "<details id=\"more-figures\"", "\"figure-scorecard\""]
         .map(|part| shown.read("out.html").find(part));
-    assert!(places[0].is_some() && places.is_sorted(), "{places:?}");
+    assert!(positions[0].is_some() && positions.is_sorted(), "{positions:?}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Stored results answer by window, group and region, without a new run.
+//! Tests queries of stored results by window, client group and region, which need no new run.
 
 use super::{CUT, follow_advice, numbers, says, with};
 use crate::common::{copy, entries, folder};
@@ -30,7 +30,7 @@ fn both_axes_of_the_curves_name_their_window_and_one_option_sets_both() {
     says(&folder, "plot out --format csv --window cut", 0, &["cannot be narrowed", "visibility"]);
     let first = &folder.table("figures/trade-off-in-cut.csv")[0];
     assert!(first["x_label"].ends_with("during \"cut\"") && first["y_label"].ends_with("during \"cut\""), "{first:?}");
-    // Of two seeds, the interval of the median has both values.
+    // With two seeds, the interval of the median contains both values.
     let cells = [("window", "cut"), ("setting", &first["setting"])];
     let [low, high] =
         ["low", "high"].map(|end| numbers(&folder, "out/windows.csv", &cells, &format!("stale.fraction.{end}"))[0]);
@@ -38,7 +38,7 @@ fn both_axes_of_the_curves_name_their_window_and_one_option_sets_both() {
     says(&folder, "plot out --window cut --figure visibility", 2, &["`visibility` cannot be narrowed"]);
     says(&folder, "plot out --window cat", 2, &["did you mean `cut`?"]);
     folder.ok("plot out --y get.latency.p50 --x r --by region --window before -o regions.csv");
-    // The fifth replica is in the nearest other region, there and back.
+    // The fifth replica is one round trip away, in the nearest other region.
     for (region, round_trip) in [("us", 80.0), ("eu", 80.0), ("ap", 160.0)] {
         let median = numbers(&folder, "regions.csv", &[("series", region), ("r", "quorum")], "y")[0];
         assert!((round_trip..round_trip + 10.0).contains(&median), "{region}: {median}");
@@ -51,8 +51,8 @@ fn a_count_requested_with_show_reports_how_much_of_it_accrued_after_the_load_end
     let command = "sweep merkle.json --where depth=4 --show anti_entropy.bytes --show anti_entropy.keys --long -o out";
     says(&folder, command, 0, &["`anti_entropy.bytes in settle` has"]);
     let summary = folder.json("out/summary.json");
-    let asked = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
-    assert_eq!(asked.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
+    let requested = summary["columns"].as_array().expect("a list").iter().filter(|column| column["asked"] == true);
+    assert_eq!(requested.map(|column| &column["average"]).collect::<Vec<_>>(), ["mean", "mean"]);
     // The crashed node missed three fifths of 700 updates, of 1 kB each.
     let bytes = numbers(&folder, "out/slices.csv", &[("window", "settle"), ("metric", "anti_entropy.bytes")], "value");
     assert!(bytes.len() == 3 && bytes.iter().all(|bytes| *bytes > 300e3), "{bytes:?}");
@@ -63,8 +63,8 @@ fn a_count_requested_with_show_reports_how_much_of_it_accrued_after_the_load_end
 fn run_and_report_show_the_same_numbers() {
     const SHOW: &str = "--show 'get.count in cut of region:ap' --show 'get.latency.p50 in cut' --show get.latency.mean";
     for options in ["", "--where r=2 --seed 1"] {
-        let [asked, later] = [0, 1].map(|_| folder(&[("cut.json", CUT)]));
-        let screen = says(&asked, &format!("run cut.json {options} {SHOW} -o out"), 0, &["ap ", " 100 "]);
+        let [with_show, later] = [0, 1].map(|_| folder(&[("cut.json", CUT)]));
+        let screen = says(&with_show, &format!("run cut.json {options} {SHOW} -o out"), 0, &["ap ", " 100 "]);
         later.ok(&format!("run cut.json {options} -o out"));
         assert_eq!(says(&later, &format!("report out --text {SHOW}"), 0, &[]), screen);
     }
@@ -101,13 +101,13 @@ fn settings_are_ranked_by_the_number_of_a_region() {
 #[ignore = "slow"]
 fn results_of_every_release_return_stored_metrics_and_name_the_missing_ones() {
     let releases: Vec<_> =
-        entries(crate::common::released("")).into_iter().filter(|one| one.join("sweep").exists()).collect();
+        entries(crate::common::released("")).into_iter().filter(|entry| entry.join("sweep").exists()).collect();
     assert!(releases.len() >= 14);
     for release in releases {
         let folder = folder(&[]);
         copy(&release, folder.path());
         let [run, sweep] = ["run", "sweep"].map(|name| dynamo_sim::Results::open(folder.join(name)).expect("it opens"));
-        let counts = sweep.values("get.count").expect("it is stored").into_iter().filter_map(|one| one.value);
+        let counts = sweep.values("get.count").expect("it is stored").into_iter().filter_map(|entry| entry.value);
         assert_eq!(Vec::from_iter(counts), numbers(&folder, "sweep/runs.csv", &[], "get.count"));
         let stored = folder.json("run/summary.json")["windows"]["during"]["get.count"].as_f64();
         assert_eq!(run.values("get.count in during").expect("it is stored")[0].value, stored);
@@ -119,12 +119,12 @@ fn results_of_every_release_return_stored_metrics_and_name_the_missing_ones() {
 
 #[test]
 fn the_window_of_a_repeated_fault_covers_each_repetition() {
-    // Puts need all three nodes. They begin at 2.5 s, so only the second crash meets them.
+    // Puts need all three nodes. They begin at 2.5 s, so only the second crash affects them.
     let scenario = r#"{ "version": 1, "duration": "6s", "cluster": { "nodes": 3, "replication": { "w": 3, "quorum": "strict" } },
       "clients": [ { "name": "w", "start": "2500ms", "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "mix": { "put": 1 } } ],
       "script": [ { "name": "flap", "at": "1s", "for": "1s", "repeat": { "every": "2s", "times": 2 }, "crash": { "nodes": "n2" } } ] }"#;
     let folder = folder(&[("flap.json", scenario)]);
-    // With a period of a second the crashes follow each other, from 1 s to 5 s.
+    // With a period of one second, the crashes run back to back from 1 s to 5 s.
     for (set, puts) in [("", 100.0), ("--set script.flap.repeat.every=1s --set script.flap.repeat.times=4", 250.0)] {
         says(&folder, &format!("sweep flap.json {set} --seeds 1 --long -o {puts}"), 0, &[]);
         let cells = [("window", "flap"), ("metric", "put.count")];

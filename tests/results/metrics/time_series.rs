@@ -1,4 +1,4 @@
-//! Numbers over time, in runs and sweeps.
+//! Tests time series of metrics in runs and sweeps.
 
 use super::{CUT, cut_with, follow_advice, numbers, says, with};
 use crate::common::{assert_same_files, folder};
@@ -110,7 +110,7 @@ fn a_gauge_is_drawn_at_the_end_of_its_bucket() {
     assert_eq!(numbers(&folder, "hints.csv", &[], "x")[..2], [1.0, 2.0]);
 }
 
-/// Whether a read would have been fresh is known only when the slow copies arrive, after its bucket has ended.
+/// Whether a read would have been fresh is known only when the slow replicas get the write, after its bucket has ended.
 #[test]
 fn a_bucket_counts_the_pairs_that_are_decided_after_it() {
     let file = r#"{ "version": 2, "duration": "3s", "settle": "9s",

@@ -1,11 +1,11 @@
-//! The grids and curves of a sweep with a fault show the time before, during and after it.
+//! Tests that the grids and curves of a sweep separate the time before, during and after a fault.
 
 use serde_json::Value as Json;
 
 use super::{inputs, rows};
 use crate::common::{Files, Folder, assert_line, one_line, printed};
 
-/// A folder with the results of `cut-region.json` in `out`, and their screen.
+/// Returns a folder with the results of `cut-region.json` in `out`, and the output of that sweep.
 #[expect(clippy::disallowed_types, reason = "several tests read the same sweep")]
 fn swept_cut() -> (Folder, String) {
     static SWEPT: std::sync::LazyLock<(Files, String)> = std::sync::LazyLock::new(|| {
@@ -27,7 +27,7 @@ fn phase<'a>(summary: &'a Json, setting: u64, kind: &str) -> &'a Json {
         .as_array()
         .unwrap()
         .iter()
-        .find(|one| one["setting"] == setting && one["kind"] == kind)
+        .find(|entry| entry["setting"] == setting && entry["kind"] == kind)
         .expect(kind)
 }
 
@@ -36,7 +36,7 @@ fn svg(place: &Folder, figure: &str) -> String {
     place.read("figure.svg")
 }
 
-/// A third of the clients is cut off for a time. R=3 then fails for all, and R=2 for that third.
+/// A third of the clients are partitioned for a while. R=3 then fails for all clients, and R=2 for that third.
 #[test]
 #[ignore = "slow"]
 fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
@@ -77,12 +77,12 @@ fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
     assert_eq!(harms.clone().count(), 18);
     for (whole, field) in harms.flat_map(|whole| ["total", "operations"].map(|field| (whole, field))) {
         let part = |kind| {
-            let own = phase(&summary, whole["setting"].as_u64().unwrap(), kind)["harms"].as_array().unwrap();
-            own.iter().find(|harm| harm["kind"] == whole["kind"]).unwrap()[field].as_u64().unwrap()
+            let phase_harms = phase(&summary, whole["setting"].as_u64().unwrap(), kind)["harms"].as_array().unwrap();
+            phase_harms.iter().find(|harm| harm["kind"] == whole["kind"]).unwrap()[field].as_u64().unwrap()
         };
-        // No success takes 0.6 s of the 12, so `before` ends less than that before the fault.
-        let (both, all) = (part("before") + part("from_fault"), whole[field].as_u64().unwrap());
-        assert!(both <= all && both as f64 >= 0.95 * all as f64, "{both}: {whole}");
+        // No successful operation takes 0.6 s of the 12 s, so `before` ends less than 0.6 s before the fault.
+        let (both, total) = (part("before") + part("from_fault"), whole[field].as_u64().unwrap());
+        assert!(both <= total && both as f64 >= 0.95 * total as f64, "{both}: {whole}");
     }
 }
 

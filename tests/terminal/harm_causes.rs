@@ -1,4 +1,4 @@
-//! A screen names the default behind a harm that nobody meant, and its words are true of the scenario.
+//! Tests that the output names the default that causes an unintended harm, and that its explanations fit the scenario.
 
 use super::inputs;
 use crate::common::{assert_line, folder_with_scenario, one_line, printed, run_file};
@@ -55,6 +55,6 @@ fn gaps_in_a_line_are_explained_beside_a_stall() {
     let place = folder_with_scenario("screens/closed-clients");
     place.ok("sweep s.json --seeds 1 -q -o out");
     let mut plot = place.command("plot out --x time -o figure.svg --y");
-    let said = one_line(&printed(&plot.arg("put.latency.p90 of closed").output().unwrap()));
-    assert!(said.contains("There are gaps, because"), "{said}");
+    let output = one_line(&printed(&plot.arg("put.latency.p90 of closed").output().unwrap()));
+    assert!(output.contains("There are gaps, because"), "{output}");
 }

@@ -1,4 +1,4 @@
-//! The lines above the table show the scenario's description and the defaults that shape its latencies.
+//! Tests the header above the table: the scenario's description, overrides, and defaults that affect the results.
 
 use crate::common::{Invocation, folder, one_line, run_text, text};
 

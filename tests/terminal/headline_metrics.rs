@@ -1,4 +1,4 @@
-//! Screens and figures show the values that a scenario is about, and omit no harm or warning.
+//! Tests that terminal output and figures show a scenario's key metrics, and omit no harm or warning.
 
 use serde_json::json;
 
@@ -13,12 +13,12 @@ fn screen(folder: &Folder, command: &str) -> String {
 }
 
 #[track_caller]
-fn assert_example(name: &str, has: &[&str], lacks: &[&str]) {
-    let said = folder(&[]).exits(&format!("run {name}"), 0, has);
-    assert!(!lacks.iter().any(|part| said.contains(part)), "{said}");
+fn assert_example(name: &str, expected: &[&str], forbidden: &[&str]) {
+    let output = folder(&[]).exits(&format!("run {name}"), 0, expected);
+    assert!(!forbidden.iter().any(|part| output.contains(part)), "{output}");
 }
 
-/// A get takes four legs of 1 ms and one access to a disk: 5, 10 or 50 ms.
+/// A get takes four legs of 1 ms and one disk access: 5, 10 or 50 ms in total.
 const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "duration": "3s",
   "show": { "metrics": ["get.latency.mean"] },
   "cluster": { "nodes": 3, "storage": { "read": "1ms", "write": "1ms", "workers": 4 } }, "network": { "within_region": "1ms" },
@@ -33,9 +33,9 @@ fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values
     let folder = folder(&[("a.json", DISKS)]);
     let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
     folder.exits("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
-    let said = folder.exits("run a.json -o out", 0, &parts);
+    let output = folder.exits("run a.json -o out", 0, &parts);
     folder.ok("plot out");
-    for text in [said, folder.read("figures/scorecard.svg")] {
+    for text in [output, folder.read("figures/scorecard.svg")] {
         assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
     }
     folder.exits("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
@@ -94,12 +94,12 @@ fn a_numeric_axis_gets_a_plot_and_convergence_is_unknown_without_settle() {
 fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
     let folder = with("slices/uneven.json");
     let drill = "drill a.json --force --set clients.app.arrival.open.rate=10/s";
-    let said = screen(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
-    let table: Vec<_> = said.lines().skip_while(|line| !line.starts_with("  none")).take(3).collect();
-    assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{said}");
-    assert!(said.lines().all(|line| line.chars().count() <= 100), "{said}");
-    let said = screen(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
-    assert!(said.starts_with("Deleted data can return"), "{said}");
+    let output = screen(&folder, &format!("{drill} rolling-restart=2s node-down=2s"));
+    let table: Vec<_> = output.lines().skip_while(|line| !line.starts_with("  none")).take(3).collect();
+    assert!(table[1..].iter().all(|row| row.contains("worst of 2") && row.contains('.')), "{output}");
+    assert!(output.lines().all(|line| line.chars().count() <= 100), "{output}");
+    let output = screen(&folder, &format!("{drill} long-outage=12d --set cluster.data=1GB"));
+    assert!(output.starts_with("Deleted data can return"), "{output}");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn shards_of_a_released_example_merge_after_it_was_edited() {
     assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));
 }
 
-/// The metric of each harm, and words of which a screen must have one.
+/// The metric of each harm, and the phrases of which the output must contain at least one.
 const HARM_WORDS: [(&str, &[&str]); 11] = [
     ("lost.writes", &["were lost", "was lost", "lost write"]),
     ("shadowed.writes", &["shadowed write", "under last write wins"]),
@@ -155,7 +155,7 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
     let (mut harms, mut warnings) = (std::collections::BTreeSet::new(), 0);
     for number in 1..=30 {
         let mut file = crate::results::harms::drawn(number);
-        // A fault without an effect voids the answer.
+        // An ineffective fault causes a warning, because it invalidates the result.
         file["script"]
             .as_array_mut()
             .unwrap()
@@ -165,23 +165,23 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
         folder.write("shown.json", file.to_string());
         folder.run("run plain.json -o one");
         let summary = folder.json("one/summary.json");
-        let informs = |text| {
+        let is_informational = |text| {
             ["remark", "partial_quorum", "assumption", "unguaranteed", "unnoticed", "few_ineffective_faults"]
                 .iter()
-                .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|all| all.contains(text)))
+                .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|notices| notices.contains(text)))
         };
         for command in ["run plain.json", "run shown.json", "sweep plain.json --seeds 1", "sweep shown.json --seeds 1"]
         {
-            let said = one_line(&printed(&folder.command(command).env("COLUMNS", "1000").output().unwrap()));
+            let output = one_line(&printed(&folder.command(command).env("COLUMNS", "1000").output().unwrap()));
             for (metric, words) in
                 HARM_WORDS.iter().filter(|(metric, _)| summary["metrics"][metric].as_f64() > Some(0.0))
             {
-                assert!(words.iter().any(|words| said.contains(words)), "{metric} in {command}: {said}");
+                assert!(words.iter().any(|words| output.contains(words)), "{metric} in {command}: {output}");
                 harms.insert(metric);
             }
-            for notice in summary["notices"].as_array().unwrap().iter().filter(|text| !informs(text)) {
+            for notice in summary["notices"].as_array().unwrap().iter().filter(|text| !is_informational(text)) {
                 let start = String::from_iter(notice.as_str().unwrap().chars().take(25));
-                assert!(said.contains(&start), "{notice} in {command}: {said}");
+                assert!(output.contains(&start), "{notice} in {command}: {output}");
                 warnings += 1;
             }
         }

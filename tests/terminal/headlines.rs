@@ -1,4 +1,4 @@
-//! The first lines of a screen: the mark of the exit status, the worst outage, and where settings differ most.
+//! Tests the first lines of the output: the status symbol, the worst outage, and where settings differ most.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +11,13 @@ use crate::common::{SHOP, assert_line, copy_of, folder, status, text};
 #[test]
 fn the_window_of_a_fault_is_shown_whether_or_not_settings_differ() {
     let place = copy_of(&["headlines"]);
-    let says = ["2 4 4 4 84", "3 4 4 84 84"];
-    place.exits("sweep grey.json --seeds 1 -o out", 0, &says);
+    let expected = ["2 4 4 4 84", "3 4 4 84 84"];
+    place.exits("sweep grey.json --seeds 1 -o out", 0, &expected);
     assert!(scorecard(&place).contains(">84 ms<"));
     assert!(place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
 }
 
-/// The few clients in the west wait 2 · 40 ms for a second replica, which those in the east have nearby.
+/// The few clients in the west wait 2 · 40 ms for a second replica, while those in the east have one nearby.
 #[test]
 fn a_small_client_group_is_shown_if_settings_differ_for_it() {
     let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "regions": ["east", "west"] },
@@ -28,13 +28,13 @@ fn a_small_client_group_is_shown_if_settings_differ_for_it() {
     folder(&[("x.json", scenario)]).exits("sweep x.json", 0, &["few 2 –", "few 82 –"]);
 }
 
-/// Under a strict quorum exactly one side can serve a key, and the cut lasts half of the run.
+/// Under a strict quorum, exactly one side can serve a key. The partition lasts for half of the run.
 #[test]
 #[ignore = "slow"]
 fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
     let place = copy_of(&["headlines"]);
-    let says = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
-    place.exits("sweep a1.json --seeds 1 -o out", 0, &says);
+    let expected = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
+    place.exits("sweep a1.json --seeds 1 -o out", 0, &expected);
     let summary = place.json("out/summary.json");
     let [small, large] = ["of small", "of large"].map(|side| {
         let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["narrowed"] == side);
@@ -56,7 +56,7 @@ fn a_sweep_of_sampled_runs_says_that_they_were_sampled() {
     copy_of(&["headlines"]).exits("sweep a1.json --seeds 1 --set sample=10", 0, &["seen in a sample."]);
 }
 
-/// Every write at ALL needs the node that is down, and half of the clients write so.
+/// Every write at ALL needs the node that is down, and half of the clients write at ALL.
 #[test]
 fn the_outage_of_one_step_or_one_group_is_said() {
     let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
@@ -85,8 +85,8 @@ fn a_step_that_never_began_is_named() {
 #[test]
 #[ignore = "slow"]
 fn the_first_symbol_on_the_screen_matches_the_exit_status() {
-    let (place, mut draws, mut seen) = (copy_of(&["headlines"]), Stream::new(1, Purpose::Script, 0), BTreeSet::new());
-    let mut one_of = |all: &[&'static str]| all[draws.below(all.len() as u64) as usize];
+    let (place, mut rng, mut seen) = (copy_of(&["headlines"]), Stream::new(1, Purpose::Script, 0), BTreeSet::new());
+    let mut one_of = |choices: &[&'static str]| choices[rng.below(choices.len() as u64) as usize];
     let bounds =
         ["put.latency.p50<4ms", "stale.reads=0", "put.latency.p50<1s", "put.latency.p50<1us", "get.latency.p999<1s"];
     for case in 0..24 {
@@ -107,7 +107,7 @@ fn the_first_symbol_on_the_screen_matches_the_exit_status() {
         assert!(text(&output.stdout).starts_with(mark), "{command}: {}", text(&output.stdout));
         let results = dynamo_sim::Results::open(place.join(case.to_string().as_str())).unwrap();
         assert!(results.markdown().starts_with(sign), "{command}");
-        // The page takes its mark from here.
+        // The HTML page takes its status symbol from this field.
         assert_eq!(place.json(&format!("{case}/summary.json"))["status"], word, "{command}");
         seen.insert(mark);
     }
@@ -135,14 +135,14 @@ fn choose_among_many_settings_fits_a_screen_and_details_has_the_rest() {
 fn a_sweep_explains_an_exit_status_from_single_runs_and_keeps_the_names_of_axes() {
     let axis = r#"--set sweep.axes=[{"name":"level","path":"cluster.replication.r","values":["one","quorum"]}]"#;
     let place = folder(&[("shop.json", SHOP)]);
-    // No run has the 1,000 gets of a P99.
+    // No single run has the 1,000 gets that a P99 needs.
     place.write("sla.json", r#"{ "extends": "shop.json", "expect": ["get.latency.p99 < 1s"] }"#);
-    let said = place.exits(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
-    assert!(said.contains("each run: ? get.latency.p99"), "{said}");
+    let output = place.exits(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
+    assert!(output.contains("each run: ? get.latency.p99"), "{output}");
     let by_name = format!(
         "{axis} --set sweep.axes.level.path=cluster.reads.ask --set sweep.axes.level.values=[\"all\",\"needed\"]"
     );
-    let said =
+    let output =
         place.exits(&format!("choose shop.json {by_name} --budget 5 --require ops.success>0.5"), 0, &["level=all"]);
-    assert!(!said.contains("level_axis="), "{said}");
+    assert!(!output.contains("level_axis="), "{output}");
 }

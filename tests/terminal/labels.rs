@@ -1,4 +1,4 @@
-//! The sentences and labels round a table are true.
+//! Tests that the sentences and labels around a table are accurate.
 
 use serde_json::Value as Json;
 
@@ -12,7 +12,7 @@ fn inputs() -> Folder {
     place
 }
 
-/// The number that follows some words.
+/// Parses the number that follows `words` in the output.
 #[track_caller]
 fn number_after(screen: &str, words: &str) -> f64 {
     let line = one_line(screen);
@@ -21,7 +21,7 @@ fn number_after(screen: &str, words: &str) -> f64 {
     digits.replace(',', "").trim_end_matches('.').parse().unwrap()
 }
 
-/// A request that meets the pause at its beginning waits for nearly the whole second.
+/// A request that arrives at the start of the pause waits for nearly the whole second.
 #[test]
 fn a_fault_with_too_few_samples_for_p99_has_its_maximum() {
     let place = inputs();
@@ -48,7 +48,7 @@ fn results_without_the_latencies_of_a_fault_say_so() {
     }
 }
 
-/// The fault ends 20 s before the run.
+/// The fault ends 20 s before the end of the run.
 #[test]
 fn a_time_that_has_not_ended_says_how_long_it_has_lasted() {
     let place = inputs();
@@ -78,7 +78,7 @@ fn only_a_removed_item_that_stays_has_come_back() {
     place.exits("run carts.json --set clients.0.data.set.merge=union", 0, &["removed items came back"]);
 }
 
-/// Pairs of a write and a read give 24 to 26 ms. One run has 20 reads in each millisecond after a write.
+/// Write-then-read pairs measure 24 to 26 ms. One run has 20 reads in each millisecond after a write.
 #[test]
 #[ignore = "slow"]
 fn a_time_until_visible_needs_reads_near_it() {
@@ -186,7 +186,7 @@ fn the_line_of_what_ran_has_delays_limits_and_multi_gets() {
     }
 }
 
-/// With R=3, two fifths of the gets fail during the fault, and give no latency.
+/// With R=3, two fifths of the gets fail during the fault and contribute no latency samples.
 #[test]
 #[ignore = "slow"]
 fn the_advised_seeds_give_p999_in_every_phase() {
@@ -238,7 +238,7 @@ fn a_column_of_failures_has_one_unit() {
     assert!(failures.all(|cell| cell.text == "0" || cell.text.ends_with('%')), "{screen}");
 }
 
-/// The busy region writes and the quiet one reads, so a cut makes only the quiet region's reads stale.
+/// The busy region writes and the quiet one only reads, so a partition makes only the quiet region's reads stale.
 #[test]
 fn a_drill_shows_the_stale_reads_of_a_quiet_region() {
     let scenario = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "10s", "network": { "between_regions": "40ms" },

@@ -1,4 +1,4 @@
-//! Latency on screens and scorecards: by phase of the run, and with and without failed operations.
+//! Tests latency in terminal output and scorecards: by phase of the run, and with and without failed operations.
 
 use super::scorecard;
 use crate::common::{FileRun, SHOP, copy_of, folder, one_line, run_file};
@@ -28,7 +28,7 @@ fn closed_loop_clients_get_a_warning_about_coordinated_omission() {
     );
 }
 
-/// The cells of the row of a phase below that of gets.
+/// Returns the cells of the row for `phase` in the gets section of the detailed table.
 fn phase_of_gets<'a>(run: &'a FileRun, phase: &str) -> Vec<&'a str> {
     let (_, gets) = run.details.split_once("max ms get ").expect("the table begins with gets");
     let table = gets.split(' ').take_while(|word| *word != "failed");
@@ -55,19 +55,19 @@ fn a_run_with_a_fault_prints_its_percentiles_before_during_and_after() {
 
 #[test]
 fn only_phases_with_operations_have_a_row() {
-    let with = |script: &str| {
+    let run_with_script = |script: &str| {
         run_file("latency/closed-pause", &[&format!("script={script}"), OPEN, "warmup=1s", "duration=3s"])
     };
-    let to_the_end = with(r#"[{"at": "2s", "crash": {"nodes": "n1"}}]"#);
+    let to_the_end = run_with_script(r#"[{"at": "2s", "crash": {"nodes": "n1"}}]"#);
     assert!(!phase_of_gets(&to_the_end, "during").is_empty() && phase_of_gets(&to_the_end, "after").is_empty());
     assert!(!to_the_end.says("warm-up included"), "{}", to_the_end.screen);
-    with(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).must_say("includes the warm-up");
+    run_with_script(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).must_say("includes the warm-up");
     for one_phase in ["null", r#"[{"at": "0s", "crash": {"nodes": "n1"}}]"#] {
-        assert!(!with(one_phase).says("during"), "{one_phase}");
+        assert!(!run_with_script(one_phase).says("during"), "{one_phase}");
     }
 }
 
-/// The crash fails the reads that are under way. The others take 2 · 40 ms, and a little more.
+/// The crash fails the reads that are in flight. The others take slightly more than 2 · 40 ms.
 #[test]
 fn a_few_failures_do_not_hide_a_latency() {
     let place = copy_of(&["headlines"]);
@@ -89,9 +89,9 @@ fn the_summary_keeps_latency_columns_with_failures_even_if_nothing_fails() {
     let place = copy_of(&["headlines"]);
     assert!(!place.ok("sweep grey.json --seeds 1 -o out").contains("with failures"));
     let summary = place.json("out/summary.json");
-    let [all, successes] = ["get.latency.p99", "get.latency_ok.p99"].map(|of| {
+    let [all, successes] = ["get.latency.p99", "get.latency_ok.p99"].map(|metric| {
         let mut columns = summary["columns"].as_array().expect("a list").iter();
-        &columns.find(|one| one["of"] == of && one["narrowed"] == "in before").expect(of)["cells"]
+        &columns.find(|column| column["of"] == metric && column["narrowed"] == "in before").expect(metric)["cells"]
     });
     assert_eq!(all, successes, "nothing fails");
 }
@@ -106,8 +106,8 @@ fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
     place.ok(&format!("sweep shop.json --seeds 2 -o out --set expect=[] {}", one_line(slow)));
     let success = |window: &str| {
         let rows = place.read("out/windows.csv");
-        let at = rows.lines().next().unwrap().split(',').position(|name| name == "put.success").unwrap();
-        rows.lines().find(|row| row.contains(window)).unwrap().split(',').nth(at).unwrap().parse::<f64>().unwrap()
+        let index = rows.lines().next().unwrap().split(',').position(|name| name == "put.success").unwrap();
+        rows.lines().find(|row| row.contains(window)).unwrap().split(',').nth(index).unwrap().parse::<f64>().unwrap()
     };
     assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
     let screen = place.ok("run shop.json --set cluster.storage.flush=10s --set settle=1min -o flushed");

@@ -1,4 +1,5 @@
-//! Every screen has one form: the verdict, what ran, what the clients saw, mechanisms, violations, warnings, one command.
+//! Tests the layout of terminal output: verdict, run description, client results, mechanisms, violations, warnings
+//! and a suggested command, in that order.
 
 use rayon::prelude::*;
 
@@ -57,7 +58,7 @@ fn a_latency_that_all_settings_share_stays_in_the_table() {
     for row in ["✗ last_write_wins", "✓ dotted"] {
         assert!(cell(&screen, row, "during", "get P99").number() > Some(10_000.0), "{screen}");
     }
-    let [violation, reason] = ["✗ no_lost_acknowledged_writes", "can fail"].map(|it| screen.find(it));
+    let [violation, reason] = ["✗ no_lost_acknowledged_writes", "can fail"].map(|text| screen.find(text));
     assert!(violation.is_some() && violation < reason, "{screen}");
     assert!(screen.matches("dynamo-sim ").count() == 2 && screen.contains("--setting 0 --seed 1\nMore: "), "{screen}");
 }
@@ -77,10 +78,10 @@ fn named_groups_have_rows_and_a_fault_has_its_hints() {
 fn random_faults_are_counted_by_kind() {
     let place = inputs();
     let screen = one_line(&place.ok("sweep random-crashes.json --set sweep.axes=null --set clients.0.rate=1/s"));
-    for said in
+    for expected in
         ["0–2 crashes (in 1 of 3 seeds)", "0–67 partitions", "also on by default: pause, slow, cut, link", "nines"]
     {
-        assert!(screen.contains(said), "{said}: {screen}");
+        assert!(screen.contains(expected), "{expected}: {screen}");
     }
     let only = one_line(
         &place.ok("run random-crashes.json --set sweep=null --set chaos.faults=crash --set clients.0.rate=1/s"),
@@ -100,7 +101,7 @@ fn a_wipe_says_that_its_nodes_stay_up() {
 fn numbers_come_before_warnings_and_no_warning_is_cut() {
     let place = inputs();
     let screen = printed(&place.run("sweep linearizable.json --seeds 1 --set duration=4s"));
-    let [numbers, cause] = ["get P50", "default `mix`"].map(|it| screen.find(it));
+    let [numbers, cause] = ["get P50", "default `mix`"].map(|text| screen.find(text));
     assert!(numbers.is_some() && numbers < cause && !screen.contains("more warning"), "{screen}");
     assert!(screen.contains("linearizable, monotonic_reads: not violated in 2 runs"), "{screen}");
 }
@@ -142,10 +143,10 @@ fn a_run_says_what_its_numbers_include() {
         "cluster": { "nodes": 3, "replication": { "quorum": "strict", "r": 3, "w": 1 } },
         "script": [ { "at": "1s", "for": "3s", "cut": [ ["n1", "n2"], ["n3"] ] } ] }"#;
     let place = folder(&[("s.json", file)]);
-    let said = ["(clients reach every side)", "Failures after the warm-up:", "an update fails"];
-    place.exits("run s.json", 0, &said);
+    let expected = ["(clients reach every side)", "Failures after the warm-up:", "an update fails"];
+    place.exits("run s.json", 0, &expected);
     let by_racks = r#"run s.json --set cluster.racks=3 --set script.0.cut=["rack:r1","rack:r2"]"#;
-    assert!(!one_line(&place.ok(by_racks)).contains(said[0]));
+    assert!(!one_line(&place.ok(by_racks)).contains(expected[0]));
 }
 
 #[test]
@@ -174,8 +175,8 @@ fn grids_and_reports_have_the_three_phases() {
     let screen = place.ok(&format!("sweep {} -o out", file.display()));
     let markdown = place.ok(&format!("sweep {} -o out --format markdown", file.display()));
     let top = markdown.split("<details>").next().unwrap();
-    for said in ["n1 is down from 3 s to 7 s", "N=3", "before ", "n1 down ", "failed: W=1", "after "] {
-        assert!(screen.contains(said) && top.contains(said), "{said}: {screen}{markdown}");
+    for expected in ["n1 is down from 3 s to 7 s", "N=3", "before ", "n1 down ", "failed: W=1", "after "] {
+        assert!(screen.contains(expected) && top.contains(expected), "{expected}: {screen}{markdown}");
     }
     assert!(top.find("nothing was tested") > top.find("after "), "{markdown}");
 }
@@ -194,7 +195,7 @@ const OLD_PHRASES: [&str; 11] = [
     "The exit status goes by",
 ];
 
-/// The examples that take a few seconds, of which there are 64.
+/// Covers the 64 examples that finish within a few seconds.
 #[test]
 #[ignore = "slow"]
 fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() {

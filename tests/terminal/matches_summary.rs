@@ -1,4 +1,4 @@
-//! Screen, grid and figures have the numbers and the gaps of `summary.json`.
+//! Tests that tables, grids and figures have the same values and missing values as `summary.json`.
 
 use std::collections::BTreeMap;
 
@@ -11,24 +11,25 @@ use crate::common::{Folder, folder, root};
 const PERCENTILES: [&str; 3] = ["P50", "P99", "P99.9"];
 
 fn share(events: &Json, operations: &Json) -> Option<f64> {
-    Some(events.as_f64()? / operations.as_f64()?).filter(|share| share.is_finite())
+    Some(events.as_f64()? / operations.as_f64()?).filter(|value| value.is_finite())
 }
 
 fn operations<'a>(outcome: &'a Json, op: &str) -> &'a Json {
-    let mut all = outcome["operations"].as_array().into_iter().flatten();
-    all.find(|operations| operations["op"] == op.replace('-', "_")).unwrap_or(&Json::Null)
+    let mut candidates = outcome["operations"].as_array().into_iter().flatten();
+    candidates.find(|operations| operations["op"] == op.replace('-', "_")).unwrap_or(&Json::Null)
 }
 
 fn failed(operations: &Json) -> Option<f64> {
     share(&operations["failed"], &operations["count"])
 }
 
-/// The number below a heading, or `Some(None)` for a gap; `None` for a heading of something else.
-fn stored(outcome: &Json, heading: &str, is_a_share: bool) -> Option<Option<f64>> {
+/// Returns the stored value for a column heading: `Some(None)` if it is missing, and `None` if the column is not
+/// compared.
+fn stored(outcome: &Json, heading: &str, is_fraction: bool) -> Option<Option<f64>> {
     Some(match heading.split_once(' ')? {
         ("stale", "reads") => share(&outcome["stale"], &outcome["reads"]),
         ("failed", "ops") => failed(outcome),
-        ("failed", op) if is_a_share => failed(operations(outcome, op.trim_end_matches('s'))),
+        ("failed", op) if is_fraction => failed(operations(outcome, op.trim_end_matches('s'))),
         ("failed", op) => operations(outcome, op.trim_end_matches('s'))["failed"].as_f64(),
         (op, _) if failed(operations(outcome, op)) > Some(0.5) => None,
         (op, "max") => operations(outcome, op)["max_ms"].as_f64(),
@@ -38,15 +39,15 @@ fn stored(outcome: &Json, heading: &str, is_a_share: bool) -> Option<Option<f64>
     })
 }
 
-/// A percentile with failures, which is infinite where they reach the tail.
+/// Returns a percentile that includes failures. It is infinite if they reach the tail.
 fn tail(outcome: &Json, op: &str, stat: &str) -> Option<f64> {
-    let own = operations(outcome, op);
+    let stats = operations(outcome, op);
     let index = PERCENTILES.iter().position(|name| *name == stat)?;
-    let failed = failed(own)?;
-    if failed > [0.5, 0.01, 0.001][index] || failed > 0.01 && own["failed"].as_u64() >= Some(10) {
+    let failed = failed(stats)?;
+    if failed > [0.5, 0.01, 0.001][index] || failed > 0.01 && stats["failed"].as_u64() >= Some(10) {
         return Some(f64::INFINITY);
     }
-    own[if failed > 0.0 { "with_failures_ms" } else { "latencies_ms" }][index].as_f64()
+    stats[if failed > 0.0 { "with_failures_ms" } else { "latencies_ms" }][index].as_f64()
 }
 
 fn number(text: &str) -> Option<f64> {
@@ -64,18 +65,18 @@ fn assert_close(shown: Option<f64>, stored: Option<f64>, tolerance: f64, context
     assert!(agree, "{shown:?} for {stored:?}: {context}");
 }
 
-/// The setting whose values begin the label of a row.
+/// Returns the index of the setting whose values are the longest prefix of a row label.
 fn setting(summary: &Json, label: &str) -> Option<usize> {
     let label = format!("{} ", label.trim_start_matches(['✓', '✗', '?', ' ']));
     let values = |setting: &Json| -> String {
         setting["values"].as_object().unwrap().values().map(|value| format!("{} ", value.as_str().unwrap())).collect()
     };
     let matching =
-        summary["settings"].as_array()?.iter().map(values).enumerate().filter(|(_, own)| label.starts_with(own));
+        summary["settings"].as_array()?.iter().map(values).enumerate().filter(|(_, prefix)| label.starts_with(prefix));
     matching.max_by_key(|(_, values)| values.len()).map(|(setting, _)| setting)
 }
 
-/// Checks the ends of a collapsed cell, and returns the number of values that it stands for.
+/// Checks the minimum and maximum of a collapsed cell, and returns the number of values that it represents.
 fn compare_range(cell: &Entry, clients: &str, summary: &Json) -> usize {
     let unit = if cell.text.contains('%') { "%" } else { "" };
     let settings = 0..summary["settings"].as_array().unwrap().len();
@@ -104,13 +105,15 @@ fn compare_table(screen: &str, summary: &Json) -> usize {
             count += compare_range(&cell, clients, summary);
             continue;
         }
-        let own = match setting(summary, &cell.row[1]) {
+        let row_outcome = match setting(summary, &cell.row[1]) {
             _ if has_one_setting => outcome(summary, 0, window(&cell.row[1]), clients),
             Some(setting) => outcome(summary, setting, window(&cell.phase), clients),
             None => continue,
         };
         // A legend may happen to end below a heading.
-        if let Some(value) = stored(own, &cell.heading, cell.text.contains('%')).filter(|_| cell.text.len() < 30) {
+        if let Some(value) =
+            stored(row_outcome, &cell.heading, cell.text.contains('%')).filter(|_| cell.text.len() < 30)
+        {
             assert_close(number(&cell.text), value, 0.006, format_args!("{cell:?}\n{screen}"));
             count += 1;
         }
@@ -118,29 +121,35 @@ fn compare_table(screen: &str, summary: &Json) -> usize {
     count
 }
 
-/// For a sweep whose only axes are R and W, from 1 to 3.
+/// Checks the grids of a sweep whose only axes are R and W, each from 1 to 3.
 fn compare_grids(screen: &str, summary: &Json) -> usize {
     let mut count = 0;
     for grid in screen.split("\n  N=3, ").skip(1) {
-        let header: Vec<_> =
-            grid.lines().next().unwrap().split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
+        let header: Vec<_> = grid
+            .lines()
+            .next()
+            .unwrap()
+            .split("  ")
+            .map(str::trim)
+            .filter(|heading_text| !heading_text.is_empty())
+            .collect();
         for r in 0..3 {
-            let of_w = |w: usize| outcome(summary, 3 * r + w, window(header[0]), "");
+            let outcome_for_w = |w: usize| outcome(summary, 3 * r + w, window(header[0]), "");
             let mut harm = "stale reads";
             for (heading, text) in header[1..].iter().zip(&rows(grid, &format!("R={}", r + 1))[0]) {
                 if heading.starts_with("failed") {
                     harm = "failed ops";
                 }
                 if let Some((_, w)) = heading.split_once("W=") {
-                    let value = stored(of_w(w.parse::<usize>().unwrap() - 1), harm, true).unwrap();
+                    let value = stored(outcome_for_w(w.parse::<usize>().unwrap() - 1), harm, true).unwrap();
                     assert_close(number(text), value, 0.006, grid);
                 } else {
                     let stat = heading.trim_start_matches("get ");
                     let ms = |w| {
                         if stat == "max" {
-                            stored(of_w(w), heading, true)?.or(Some(f64::INFINITY))
+                            stored(outcome_for_w(w), heading, true)?.or(Some(f64::INFINITY))
                         } else {
-                            tail(of_w(w), "get", stat)
+                            tail(outcome_for_w(w), "get", stat)
                         }
                     };
                     let shown = if text.ends_with("fail") {
@@ -157,32 +166,32 @@ fn compare_grids(screen: &str, summary: &Json) -> usize {
     count
 }
 
-/// The window and the stored number that the label of a figure's point names, if the table has it.
+/// Returns the stored value that a figure's axis label and panel refer to, in the form of `stored_value`.
 fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, panel: &str) -> Option<Option<f64>> {
-    let place = format!("{panel} {label}").to_lowercase();
+    let caption = format!("{panel} {label}").to_lowercase();
     let phases = [
         ("before", "before"),
         ("during the fault", "during"),
         ("during faults", "during"),
         ("after the fault", "after"),
     ];
-    let phase = phases.iter().find(|(words, _)| place.contains(words)).map_or("all", |(_, phase)| phase);
-    let own = outcome(summary, setting, phase, "");
+    let phase = phases.iter().find(|(words, _)| caption.contains(words)).map_or("all", |(_, phase)| phase);
+    let phase_outcome = outcome(summary, setting, phase, "");
     let label = label.rsplit(": ").next()?.to_lowercase();
     let (subject, rest) = label.split_once(", ").unwrap_or((&label, ""));
     let stat = rest.split(' ').next()?.to_uppercase();
-    let is_of_successes = figure == "scorecard" && !rest.contains("with failures");
+    let successes_only = figure == "scorecard" && !rest.contains("with failures");
     match subject {
-        _ if own.is_null() || place.contains('"') || place.contains("median") => None,
-        "stale reads" => stored(own, subject, true),
-        // A column with a reason of failures, such as too few replicas, is a count.
+        _ if phase_outcome.is_null() || caption.contains('"') || caption.contains("median") => None,
+        "stale reads" => stored(phase_outcome, subject, true),
+        // A column for one failure reason, such as too few replicas, holds a count.
         "failed operations" if rest.is_empty() || rest.contains("whole run") || rest.contains("fault") => {
-            Some(failed(own))
+            Some(failed(phase_outcome))
         }
-        "read latency" if is_of_successes => stored(own, &format!("get {stat}"), true),
-        "write latency" if is_of_successes => stored(own, &format!("put {stat}"), true),
-        "read latency" => Some(tail(own, "get", &stat)),
-        "write latency" => Some(tail(own, "put", &stat)),
+        "read latency" if successes_only => stored(phase_outcome, &format!("get {stat}"), true),
+        "write latency" if successes_only => stored(phase_outcome, &format!("put {stat}"), true),
+        "read latency" => Some(tail(phase_outcome, "get", &stat)),
+        "write latency" => Some(tail(phase_outcome, "put", &stat)),
         _ => None,
     }
 }
@@ -215,7 +224,8 @@ fn compare_figures(place: &Folder, summary: &Json) -> usize {
     count
 }
 
-/// Compares the screen and the figures of the results in `out`. Returns the numbers compared in tables and in figures.
+/// Compares the output and the figures of the results in `out` with their summary. Returns how many values were
+/// compared in tables and in figures.
 pub fn compare(place: &Folder, screen: &str) -> [usize; 2] {
     let summary = place.json("out/summary.json");
     let has_grids = screen.contains("\n    R=");

@@ -1,4 +1,4 @@
-//! The screens of runs, sweeps and drills begin with their answer, and are short.
+//! Tests of the terminal output of `run`, `sweep` and `drill`, which must be short and begin with the result.
 
 mod fault_windows;
 mod harm_causes;
@@ -31,7 +31,8 @@ fn inputs() -> Folder {
     place
 }
 
-/// The screen of a command, which says `answer` and has so many lines at most.
+/// Runs a command and returns its output. Asserts that it contains `answer`, is at most 100 columns wide, and has at
+/// most `lines` lines as counted by `count_non_topic_lines`.
 #[track_caller]
 fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     let screen = place.ok(command);
@@ -43,7 +44,7 @@ fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     screen
 }
 
-/// The length of a screen without its hints and mechanisms, of which each may wrap twice.
+/// Counts the output lines other than mechanism lines and suggested commands, each of which may wrap twice.
 fn lines_beside_topics(screen: &str) -> usize {
     let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
     let mut count = 0;
@@ -61,7 +62,7 @@ fn lines_beside_topics(screen: &str) -> usize {
     count
 }
 
-/// The cells of each row that begins with a label.
+/// Returns the cells of each row that begins with `label`.
 fn rows<'a>(screen: &'a str, label: &str) -> Vec<Vec<&'a str>> {
     let rows = screen.lines().filter_map(|line| line.trim_start().strip_prefix(label)?.strip_prefix("  "));
     rows.map(|row| row.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect()).collect()
@@ -86,12 +87,12 @@ fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
     }
     assert!(!screen.contains("skipped") && !screen.contains("frontier"), "{screen}");
     assert_eq!(place.ok("report results/curves --text --details").matches("note skipped").count(), 25 - 9);
-    // That N=5 does not fit four nodes is news.
+    // Skipping N=5 because there are only four nodes is worth reporting.
     place.exits(&format!("{sweep} --set cluster.nodes=4"), 0, &["skipped n=5, r=1, w=1", "24 more combinations"]);
 }
 
-/// Two runs of 6,000 gets have the 10,000 samples of a P99.9 only together. A get takes two messages of 1 ms if the
-/// coordinator's own copy is enough, and otherwise four.
+/// Two runs of 6,000 gets reach the 10,000 samples for a P99.9 only when pooled. A get takes two messages of 1 ms if
+/// the coordinator's own replica is enough, and otherwise four.
 #[test]
 #[ignore = "slow"]
 fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {

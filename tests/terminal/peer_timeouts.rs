@@ -1,4 +1,4 @@
-//! The note on operations that waited for a peer timeout.
+//! Tests the note about operations that waited for a peer timeout.
 
 use crate::common::{folder, one_line};
 

@@ -1,4 +1,5 @@
-//! In drawn scenarios, the default screen has every phase and group in which clients were harmed or much slower.
+//! Tests on random scenarios that the default output shows every phase and group in which clients were harmed or much
+//! slower.
 
 use std::collections::BTreeMap;
 
@@ -38,11 +39,11 @@ fn scenario(dice: &mut Dice) -> Json {
     file
 }
 
-/// By setting, window and group: each metric in each run, from `slices.csv`.
+/// Per-run values of each metric from `slices.csv`, keyed by setting, window and group.
 type Stored = BTreeMap<[String; 3], BTreeMap<String, Vec<f64>>>;
 
 fn stored(place: &Folder) -> Stored {
-    let mut all = Stored::new();
+    let mut slices = Stored::new();
     for row in csv::Reader::from_path(place.join("long/slices.csv")).unwrap().deserialize::<BTreeMap<String, String>>()
     {
         let row = row.unwrap();
@@ -50,48 +51,49 @@ fn stored(place: &Folder) -> Stored {
             continue;
         }
         let key = [row.get("r").cloned().unwrap_or_default(), row["window"].clone(), row["client"].clone()];
-        all.entry(key).or_default().entry(row["metric"].clone()).or_default().extend(row["value"].parse::<f64>());
+        slices.entry(key).or_default().entry(row["metric"].clone()).or_default().extend(row["value"].parse::<f64>());
     }
-    all
+    slices
 }
 
-/// What the screen must have: a heading, and the least and the greatest value of a run.
-fn needed(own: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>) -> Vec<(String, f64, f64)> {
-    let ends = |all: &BTreeMap<String, Vec<f64>>, metric: &str| {
-        let values = || all.get(metric).into_iter().flatten().copied();
+/// Returns the cells that the output must contain, each as a heading with the minimum and maximum over the runs.
+fn needed(slice: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>) -> Vec<(String, f64, f64)> {
+    let range = |metrics: &BTreeMap<String, Vec<f64>>, metric: &str| {
+        let values = || metrics.get(metric).into_iter().flatten().copied();
         values().reduce(f64::min).zip(values().reduce(f64::max))
     };
-    let mut all: Vec<_> =
-        ends(own, "stale.fraction").map(|(least, most)| ("stale reads".into(), least, most)).collect();
+    let mut cells: Vec<_> = range(slice, "stale.fraction").map(|(min, max)| ("stale reads".into(), min, max)).collect();
     for op in ["get", "put"] {
-        let Some((worst, best)) = ends(own, &format!("{op}.success")) else { continue };
-        all.push((format!("failed {op}s"), 1.0 - best, 1.0 - worst));
-        let [p99, usual] = [own, healthy].map(|all| ends(all, &format!("{op}.latency_ok.p99")));
-        let raised = p99.filter(|(least, _)| worst > 0.5 && usual.is_some_and(|(_, usual)| *least >= 2.0 * usual));
-        all.extend(raised.map(|(least, most)| (format!("{op} P99"), least, most)));
+        let Some((worst, best)) = range(slice, &format!("{op}.success")) else { continue };
+        cells.push((format!("failed {op}s"), 1.0 - best, 1.0 - worst));
+        let [p99, usual] = [slice, healthy].map(|metrics| range(metrics, &format!("{op}.latency_ok.p99")));
+        let raised = p99.filter(|(min, _)| worst > 0.5 && usual.is_some_and(|(_, usual)| *min >= 2.0 * usual));
+        cells.extend(raised.map(|(min, max)| (format!("{op} P99"), min, max)));
     }
-    all.retain(|(.., most)| *most > 0.0);
-    all
+    cells.retain(|(.., max)| *max > 0.0);
+    cells
 }
 
-fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, least, most): &(String, f64, f64)) -> bool {
-    screen.iter().filter(|one| one.heading == *heading).any(|one| {
-        let is_of_a_group = ["a", "b", "c"].contains(&&one.row[0][..]);
-        let is_there = if setting.is_empty() {
-            phase(&one.row[1]) == window
+fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, min, max): &(String, f64, f64)) -> bool {
+    screen.iter().filter(|entry| entry.heading == *heading).any(|entry| {
+        let is_group_row = ["a", "b", "c"].contains(&&entry.row[0][..]);
+        let is_in_slice = if setting.is_empty() {
+            phase(&entry.row[1]) == window
         } else {
-            one.row[1] == *setting && phase(&one.phase) == window
+            entry.row[1] == *setting && phase(&entry.phase) == window
         };
         // A few failures of a single run are given as a count.
-        let is_count = heading.starts_with("failed") && !one.text.contains('%');
-        let is_right = |value: f64| {
-            if is_count { value >= 1.0 && *most < 0.001 } else { (0.98 * least..=1.02 * most).contains(&value) }
+        let is_count = heading.starts_with("failed") && !entry.text.contains('%');
+        let is_in_range = |value: f64| {
+            if is_count { value >= 1.0 && *max < 0.001 } else { (0.98 * min..=1.02 * max).contains(&value) }
         };
-        is_there && (if is_of_a_group { &one.row[0][..] } else { "" }) == group && one.number().is_some_and(is_right)
+        is_in_slice
+            && (if is_group_row { &entry.row[0][..] } else { "" }) == group
+            && entry.number().is_some_and(is_in_range)
     })
 }
 
-/// Returns how many numbers it has looked for.
+/// Checks the scenario for `seed`, and returns the number of cells that were checked.
 fn check(seed: u64) -> usize {
     let file = scenario(&mut Dice::new(seed));
     let place = folder(&[("s.json", &file.to_string())]);
@@ -99,15 +101,18 @@ fn check(seed: u64) -> usize {
     place.ok("sweep s.json --long -o long -q");
     let styled = dynamo_sim::Results::open(place.join("out")).unwrap().text(80);
     let narrow = String::from_iter(
-        styled.split('\u{1b}').enumerate().map(|(at, it)| if at == 0 { it } else { it.split_once('m').unwrap().1 }),
+        styled
+            .split('\u{1b}')
+            .enumerate()
+            .map(|(index, part)| if index == 0 { part } else { part.split_once('m').unwrap().1 }),
     );
-    let (all, has_fault, mut count) = (stored(&place), file["script"] != json!([]), 0);
+    let (slices, has_fault, mut count) = (stored(&place), file["script"] != json!([]), 0);
     for (screen, width) in [(wide, 100), (narrow, 80)] {
         assert!(screen.lines().all(|line| line.chars().count() <= width), "{screen}");
         let entries = entries(&screen);
         let windows = if has_fault { &["before", "during", "after"][..] } else { &["all"] };
-        for (key, own) in all.iter().filter(|(key, _)| windows.contains(&&key[1][..])) {
-            for number in needed(own, &all[&[key[0].clone(), windows[0].into(), String::new()]]) {
+        for (key, slice) in slices.iter().filter(|(key, _)| windows.contains(&&key[1][..])) {
+            for number in needed(slice, &slices[&[key[0].clone(), windows[0].into(), String::new()]]) {
                 assert!(has(&entries, key, &number), "seed {seed}: {key:?} lacks {number:?}\n{file}\n{screen}");
                 count += 1;
             }

@@ -1,11 +1,11 @@
-//! A run that ends before the cluster has recovered says so.
+//! Tests how the output reports a run that ends before the cluster has recovered.
 
 use crate::common::{Folder, SHOP, assert_line, folder, has_line};
 use crate::results::mechanism_metrics::assert_sync_state;
 
 const TOO_SOON: &str = "load ends";
 
-/// Whether a run warns that its load ends before the recovery from the step `down`.
+/// Returns whether `command` warns that the load ends before the recovery from the step `down`.
 #[track_caller]
 fn warns(place: &Folder, command: &str) -> bool {
     let screen = place.screen(command, 0);
@@ -23,20 +23,20 @@ fn choose_warns_if_the_load_ends_before_the_cluster_has_recovered() {
     assert_line(&screen, &["! ", TOO_SOON, "recovered", "`down`"]);
     place.ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
     assert!(place.read("choose-scorecard.svg").contains("recovered"));
-    // The node that returns lacks the writes of half a second, and R=1 reads it.
-    let said = place.exits(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
-    assert!(!said.contains(CHEAPEST) && !said.contains(TOO_SOON), "{said}");
+    // The restarted node lacks half a second of writes, and R=1 reads from it.
+    let output = place.exits(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
+    assert!(!output.contains(CHEAPEST) && !output.contains(TOO_SOON), "{output}");
 }
 
 #[test]
 fn a_fault_has_recovered_when_it_is_over_and_its_hints_are_delivered() {
     let place = folder(&[("shop.json", SHOP)]);
-    let says = |set: &str| warns(&place, &format!("run shop.json --force {set}"));
+    let warns_with = |set: &str| warns(&place, &format!("run shop.json --force {set}"));
     let hints = r#"--set cluster.replication.quorum=sloppy --set cluster.hints={"scan_every":"4s"}"#;
-    assert!(says("") && says("--set script.down.for=1h"), "it is not over");
-    assert!(says(&format!("{hints} --set duration=2050ms")), "hints wait for the next scan");
-    assert!(!says(&format!("{hints} --set duration=11s")), "two scans have passed");
-    assert!(!says(&format!("{hints} --set script.down.for=null")), "it is meant to stay");
+    assert!(warns_with("") && warns_with("--set script.down.for=1h"), "it is not over");
+    assert!(warns_with(&format!("{hints} --set duration=2050ms")), "hints wait for the next scan");
+    assert!(!warns_with(&format!("{hints} --set duration=11s")), "two scans have passed");
+    assert!(!warns_with(&format!("{hints} --set script.down.for=null")), "it is meant to stay");
 }
 
 #[test]
@@ -60,8 +60,8 @@ fn a_load_that_ends_just_after_a_fault_has_not_met_its_stale_copies() {
       "cluster": { "nodes": 3, "hints": "off", "replication": { "r": 1, "w": 1, "quorum": "strict" } },
       "script": [{ "name": "down", "at": "500ms", "for": "1500ms", "cut": { "between": ["n1", ["n2", "n3"]] } }] }"#;
     let place = folder(&[("x.json", scenario)]);
-    let says = |set: &str| warns(&place, &format!("run x.json --force {set}"));
-    assert!(says(""));
-    assert!(!says("--set duration=4s"), "the load goes on");
-    assert!(!says("--set r=2 --set w=2"), "no read is stale");
+    let warns_with = |set: &str| warns(&place, &format!("run x.json --force {set}"));
+    assert!(warns_with(""));
+    assert!(!warns_with("--set duration=4s"), "the load goes on");
+    assert!(!warns_with("--set r=2 --set w=2"), "no read is stale");
 }

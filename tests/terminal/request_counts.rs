@@ -1,4 +1,4 @@
-//! The counts on the screen of a run: hedges, retries, shed requests, failures and siblings.
+//! Tests the counts that `run` prints: hedges, retries, shed requests, failures and siblings.
 
 use crate::common::{SHOP, folder, one_line, run_file};
 

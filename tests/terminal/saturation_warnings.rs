@@ -1,4 +1,4 @@
-//! A resource is called saturated by its worst window.
+//! Tests that saturation warnings are based on a resource's worst window.
 
 use crate::common::advice::{invoke, run};
 

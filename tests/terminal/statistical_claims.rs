@@ -1,4 +1,6 @@
-//! What a screen claims is not refuted by ten times the seeds, nor by a long `settle`. "None seen" and "too few" claim nothing.
+//! Tests that no claim in the output is refuted by ten times as many seeds or by a long `settle`.
+//!
+//! "None seen" and "too few" are not claims.
 
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
@@ -8,7 +10,7 @@ use crate::common::{Dice, Folder, folder, one_line, search_size};
 
 const VALUES: [&str; 2] = ["1", "2"];
 
-/// A short fault, and few operations.
+/// Generates a scenario with a short fault and few operations.
 fn scenario(dice: &mut Dice) -> Json {
     let mut step = dice.pick(&[
         json!({ "crash": "n2" }),
@@ -51,17 +53,18 @@ impl Trial {
         }
     }
 
-    /// A phase without a column for the latency of some operations claims that it is unchanged, unless they mostly fail.
-    fn latencies(&mut self, row: &[&Entry], more: &Json, setting: usize) {
+    /// Checks omitted latency columns. Omitting one for a phase claims that the latency is unchanged, unless most of
+    /// those operations fail.
+    fn latencies(&mut self, row: &[&Entry], larger_sweep: &Json, setting: usize) {
         for phase in ["during", "after"] {
             for (index, op) in ["get ", "put "].into_iter().enumerate() {
                 if row.iter().any(|cell| window(&cell.phase) == phase && cell.heading.starts_with(op)) {
                     continue;
                 }
                 let [before, later] =
-                    ["before", phase].map(|name| &outcome(more, setting, name, "")["operations"][index]);
+                    ["before", phase].map(|name| &outcome(larger_sweep, setting, name, "")["operations"][index]);
                 for percentile in 0..2 {
-                    let [usual, ms] = [before, later].map(|own| own["latencies_ms"][percentile].as_f64());
+                    let [usual, ms] = [before, later].map(|stats| stats["latencies_ms"][percentile].as_f64());
                     if let (Some(usual), Some(ms), Some(0)) = (usual, ms, later["failed"].as_u64()) {
                         self.claim("unchanged", ms < 1.5 * usual, (phase, op, usual, ms));
                     }
@@ -70,7 +73,7 @@ impl Trial {
         }
     }
 
-    /// `words` are about a time that, with a long `settle`, is `ms`.
+    /// Checks the claim in `words` against `ms`, the sync time measured with a long `settle`.
     fn time_until_in_sync(&mut self, words: &str, ms: f64) {
         if ["never", "not by background", "will not restore"].iter().any(|claim| words.contains(claim)) {
             self.claim("never in sync", ms.is_infinite(), (words, ms));
@@ -82,7 +85,7 @@ impl Trial {
     }
 }
 
-/// The time with which a text begins.
+/// Parses the duration at the start of `text`, in milliseconds.
 fn milliseconds(text: &str) -> Option<f64> {
     let mut words = text.split(' ');
     let number: f64 = words.next()?.parse().ok()?;
@@ -91,7 +94,7 @@ fn milliseconds(text: &str) -> Option<f64> {
     units.iter().find(|(name, _)| *name == unit).map(|(_, ms)| number * ms)
 }
 
-/// The cell of a row below the heading of the time to sync. Both are aligned to the right.
+/// Returns the cell of `row` in the "time to sync" column. The cell and its heading are right-aligned.
 fn sync_cell(screen: &str, row: &str) -> Option<String> {
     const HEADING: &str = "time to sync";
     let mut lines = screen.lines().skip_while(|line| !line.contains(&format!("   {HEADING}")));
@@ -126,7 +129,7 @@ fn trial(seed: u64) -> Trial {
             trial.claim("never stale", stale == 0, stale);
         }
         if let Some(ms) = settled_recovery(&place, setting) {
-            // Without the column, no copy seems to have been missing.
+            // Omitting the column implies that no replica was out of sync.
             trial.time_until_in_sync(sync_cell(&screen, label).as_deref().unwrap_or("0 s"), ms);
         }
     }

@@ -1,4 +1,4 @@
-//! The commands that a screen ends with can be run as they are printed.
+//! Tests that the commands and options suggested in the output work as printed.
 
 use crate::common::advice::{between, invoke, project};
 use crate::common::printed;
@@ -14,8 +14,8 @@ fn a_printed_command_succeeds() {
         ("example ring-example", "run it: ", "\n"),
         ("run missing.json", "`", "`"),
     ] {
-        let said = printed(&folder.run(command));
-        folder.ok(between(&said, &format!("{start}dynamo-sim "), end));
+        let output = printed(&folder.run(command));
+        folder.ok(between(&output, &format!("{start}dynamo-sim "), end));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Without `show`, a sweep has a column for each mechanism that an axis sets.
+//! Tests that a sweep without `show` has a column for each mechanism that an axis varies.
 
 use rayon::prelude::*;
 use serde_json::json;
@@ -8,7 +8,7 @@ use super::table_parser::entries;
 use crate::common::{folder, one_line, printed};
 use dynamo_sim::measure::Metric;
 
-/// A field of each mechanism, with two values, a further override, and the metric that it changes.
+/// Each case is a mechanism's field, two values for it, an extra override, and the metric that the field affects.
 const FIELDS: [(&str, &str, &str, &str); 15] = [
     ("cluster.ring.random_tokens.per_node", "1,64", "script=[]", "imbalance.requests"),
     ("cluster.nodes", "4,12", r#"script=[{"at":"2s","leave":"n2"}]"#, "movement.reassigned"),
@@ -46,16 +46,18 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
         let screen = printed(&place.run(&format!("sweep s.json --seeds 2 --axis {field}={values} {set} -o out")));
         let heading =
             [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
-        let is_shown = match heading.iter().find(|(own, _)| *own == metric) {
+        let is_shown = match heading.iter().find(|(key, _)| *key == metric) {
             Some((_, heading)) => {
-                let cells: Vec<_> =
-                    entries(&screen).into_iter().filter(|one| one.heading == *heading && !one.is_collapsed()).collect();
-                cells.chunks(2).any(|two| two[0].text != two[1].text)
+                let cells: Vec<_> = entries(&screen)
+                    .into_iter()
+                    .filter(|entry| entry.heading == *heading && !entry.is_collapsed())
+                    .collect();
+                cells.chunks(2).any(|pair| pair[0].text != pair[1].text)
             }
             None => {
                 let (summary, label) = (place.json("out/summary.json"), Metric::from_path(metric).unwrap().label());
                 let mut columns = summary["mechanisms"].as_array().into_iter().flatten();
-                columns.any(|one| one["of"] == metric && one["cells"][0] != one["cells"][1])
+                columns.any(|entry| entry["of"] == metric && entry["cells"][0] != entry["cells"][1])
                     && label.split(' ').all(|word| screen.contains(word))
             }
         };

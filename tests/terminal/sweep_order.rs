@@ -1,4 +1,4 @@
-//! A sweep starts with what was varied, and leaves repetition to `--details`.
+//! Tests that a sweep's output starts with what was varied, and leaves redundant information to `--details`.
 
 use super::rows;
 use crate::common::{Folder, folder};

@@ -1,40 +1,42 @@
-//! Reads the tables of a screen as a person would: a cell belongs to the heading that ends where it ends.
+//! Parses the tables in terminal output by alignment: a cell belongs to the heading that ends in the same column.
 
 use serde_json::Value as Json;
 
-/// A cell with what stands to its left and above it.
+/// A table cell with its row labels and column headings.
 #[derive(Debug)]
 pub struct Entry {
-    /// The label of its row, and that of the nearest row above which is not one of a group.
+    /// The label of the cell's row, and that of the nearest row at or above it that is not a client group.
     pub row: [String; 2],
     pub phase: String,
-    /// With the subject of its neighbour, if it has none: `get P99`.
+    /// Column heading. A short one such as `P99` gets the subject of its left neighbour: `get P99`.
     pub heading: String,
     pub text: String,
 }
 
 impl Entry {
-    /// Whether the cell is the range of all settings.
+    /// Returns whether the cell is a range over all settings.
     pub fn is_collapsed(&self) -> bool {
         self.row[1].starts_with("all ") && self.row[1].ends_with(" settings")
     }
 
-    /// A percentage as a share.
+    /// Parses the cell as a number. A percentage is converted to a fraction.
     pub fn number(&self) -> Option<f64> {
         let text = self.text.split(' ').next()?.replace(',', "");
         text.strip_suffix('%').map_or(text.parse().ok(), |percent| Some(percent.parse::<f64>().ok()? / 100.0))
     }
 }
 
-/// The texts of a line between runs of blanks, each with the columns at which it begins and ends.
+/// Splits a line at runs of two or more spaces. Returns each text with its start and end columns.
 fn pieces(line: &str) -> Vec<(usize, usize, String)> {
-    let (mut all, mut at) = (Vec::new(), 0);
+    let (mut spans, mut offset) = (Vec::new(), 0);
     for piece in line.split("  ") {
         let (blanks, text) = (piece.len() - piece.trim_start().len(), piece.trim());
-        all.extend((!text.is_empty()).then(|| (at + blanks, at + blanks + text.chars().count(), text.to_string())));
-        at += piece.chars().count() + 2;
+        spans.extend(
+            (!text.is_empty()).then(|| (offset + blanks, offset + blanks + text.chars().count(), text.to_string())),
+        );
+        offset += piece.chars().count() + 2;
     }
-    all
+    spans
 }
 
 fn is_heading(text: &str) -> bool {
@@ -47,7 +49,7 @@ fn is_value(text: &str) -> bool {
 }
 
 pub fn entries(screen: &str) -> Vec<Entry> {
-    let mut all = Vec::new();
+    let mut cells = Vec::new();
     for block in screen.split("\n\n") {
         let lines: Vec<_> = block.lines().map(pieces).collect();
         // A heading may take several lines. Values follow the last.
@@ -61,7 +63,7 @@ pub fn entries(screen: &str) -> Vec<Entry> {
             subject = if is_short { subject } else { text.split(' ').next().unwrap() };
             headings.push((*end, if is_short { format!("{subject} {text}") } else { text.clone() }));
         }
-        // Columns of mechanisms may come first. Their headings have several words, or several lines.
+        // Mechanism columns may come first. Their headings have several words or span several lines.
         let is_continued = |end: usize| header > 0 && lines[header - 1].iter().any(|above| above.1 == end);
         let first_column =
             lines[header].iter().find(|(_, end, text)| is_heading(text) || text.contains(' ') || is_continued(*end));
@@ -71,15 +73,20 @@ pub fn entries(screen: &str) -> Vec<Entry> {
             let labels: Vec<_> = line.iter().take_while(|(_, end, _)| *end < labels_end).collect();
             let label = labels.last().map_or("", |(.., text)| text);
             if labels.first().is_some_and(|(start, ..)| *start == 2) {
-                parent =
-                    labels.iter().map(|(.., text)| &text[..]).filter(|it| *it != "all").collect::<Vec<_>>().join(" ");
+                parent = labels
+                    .iter()
+                    .map(|(.., text)| &text[..])
+                    .filter(|item| *item != "all")
+                    .collect::<Vec<_>>()
+                    .join(" ");
             }
             for (_, end, text) in &line[labels.len()..] {
-                let Some((_, heading)) = headings.iter().find(|(own, _)| own == end) else { continue };
-                let above =
-                    header.checked_sub(1).and_then(|at| lines[at].iter().find(|it| (it.0..=it.1).contains(end)));
+                let Some((_, heading)) = headings.iter().find(|(heading_end, _)| heading_end == end) else { continue };
+                let above = header
+                    .checked_sub(1)
+                    .and_then(|index| lines[index].iter().find(|item| (item.0..=item.1).contains(end)));
                 let phase = above.map_or("", |(.., text)| text.trim_end_matches(['─', ' '])).into();
-                all.push(Entry {
+                cells.push(Entry {
                     row: [label.into(), parent.clone()],
                     phase,
                     heading: heading.clone(),
@@ -88,17 +95,17 @@ pub fn entries(screen: &str) -> Vec<Entry> {
             }
         }
     }
-    all
+    cells
 }
 
-/// The cell of all clients in a row, a phase and a column.
+/// Returns the cell for all clients in the given row, phase and column.
 #[track_caller]
 pub fn cell(screen: &str, row: &str, phase: &str, heading: &str) -> Entry {
-    let is_it = |one: &Entry| one.row[1] == row && one.phase == phase && one.heading == heading;
-    entries(screen).into_iter().find(is_it).unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
+    let is_match = |entry: &Entry| entry.row[1] == row && entry.phase == phase && entry.heading == heading;
+    entries(screen).into_iter().find(is_match).unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
 }
 
-/// The window that the label of a row or of some columns stands for.
+/// Returns the window that a row label or phase heading refers to.
 pub fn window(label: &str) -> &'static str {
     match label {
         "" | "whole run" => "all",
@@ -108,12 +115,12 @@ pub fn window(label: &str) -> &'static str {
     }
 }
 
-/// What a summary has stored for a row; null if it had no operations.
+/// Returns the outcome that a summary stores for a row, or null if the row had no operations.
 pub fn outcome<'a>(summary: &'a Json, setting: usize, window: &str, clients: &str) -> &'a Json {
-    let is_it = |outcome: &&Json| {
+    let is_match = |outcome: &&Json| {
         outcome["setting"] == setting
             && outcome["window"] == window
             && outcome["clients"].as_str().unwrap_or("") == clients
     };
-    summary["outcomes"].as_array().into_iter().flatten().find(is_it).unwrap_or(&Json::Null)
+    summary["outcomes"].as_array().into_iter().flatten().find(is_match).unwrap_or(&Json::Null)
 }

@@ -1,9 +1,9 @@
-//! The default output does not hide a tail that comes from a short fault.
+//! Tests that the default output does not hide tail latency or saturation caused by a short fault.
 
 use crate::common::{Invocation, folder, forge, text};
 
-/// 1,800 gets, and fewer than the 1,000 of a P99 in each phase. With R=3 a get takes 2 ms, but 77 ms in the middle third
-/// of the run.
+/// 1,800 gets, so each phase has fewer than the 1,000 that a P99 needs. With R=3 a get takes 2 ms, but 77 ms in the
+/// middle third of the run.
 const SLOW_THIRD: &str = r#"{ "version": 2, "duration": "9s", "network": { "within_region": "0ms" },
   "cluster": { "nodes": 3, "replication": { "r": 3 }, "storage": { "read": "2ms", "workers": "unlimited" } },
   "clients": [{ "rate": "200/s", "mix": { "get": 1 } }],
@@ -23,7 +23,7 @@ fn whole_run_is_shown_when_it_has_a_percentile_that_a_phase_lacks() {
     assert!(!folder.ok("run x.json --set clients.0.rate=400/s").contains("whole run"));
 }
 
-/// Each disk is 10% busy, and gets twice the work that it can do while it is slow.
+/// Each disk is normally 10% busy. While it is slow, its load is twice its capacity.
 const TWO_SLOW_DISKS: &str = r#"{ "version": 2, "duration": "12s",
   "cluster": { "nodes": 3, "replication": { "r": 3 }, "storage": { "read": "1ms", "workers": 1 } },
   "clients": [{ "rate": "100/s", "mix": { "get": 1 } }],

@@ -1,4 +1,4 @@
-//! The warnings of runs and sweeps.
+//! Tests the warnings of runs and sweeps, and that following their advice works.
 
 use crate::common::advice::{CRASH, REGIONS, SCENARIO, STRICT, assert_cured, between, invoke, project, run};
 use crate::common::assert_has_all;
@@ -6,7 +6,7 @@ use crate::common::assert_has_all;
 const DISKS: &str = "cluster.storage.read=8ms cluster.storage.write=8ms";
 const HOT_KEY: &str = "clients.app.keys=1";
 
-/// The overrides that bring a message, its advice, and the overrides that follow it.
+/// Each case is the overrides that trigger a warning, its advice, and the overrides that apply the advice.
 const CASES: [(&str, &str, &str); 13] = [
     (DISKS, "lower it", "clients.app.rate=50/s"),
     (DISKS, "raise `cluster.storage.workers`", "cluster.storage.workers=4"),
@@ -158,8 +158,8 @@ fn a_file_gets_its_own_values_back_from_the_sweep_of_its_base() {
         (r#""cluster": { "replication": { "r": 3 } }"#, "every run; ", " removes", "1 setting"),
     ] {
         folder.write("x.json", format!(r#"{{ "extends": "base.json", {field} }}"#));
-        let said = folder.exits("validate x.json", 0, &["no effect"]);
-        folder.write("x.json", format!(r#"{{ "extends": "base.json", {field}, {} }}"#, between(&said, start, end)));
+        let output = folder.exits("validate x.json", 0, &["no effect"]);
+        folder.write("x.json", format!(r#"{{ "extends": "base.json", {field}, {} }}"#, between(&output, start, end)));
         assert!(!folder.exits("validate x.json", 0, &[result]).contains("no effect"));
     }
 }

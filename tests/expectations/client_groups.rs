@@ -1,4 +1,4 @@
-//! Bounds where regions or client groups differ.
+//! Tests bounds in `drill` and `choose` when regions or client groups behave differently.
 
 use dynamo_sim::Fit;
 use serde_json::json;
@@ -9,7 +9,7 @@ use crate::common::{assert_has_all, assert_line, folder, one_line, read};
 #[test]
 fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
     let place = folder(&[("x.json", &read("tests/data/bounds/two-regions.json"))]);
-    // Half of the clients are in the region that is down: all of theirs fail, and 50 % of all.
+    // Half of the clients are in the region that is down. All of their operations fail, which is 50% of the total.
     let bounds = ["get.latency.p99 in during<20ms", "ops.success in during>=40%", "get.latency_ok.p90 in during<20ms"];
     let mut drill = place.command("drill x.json region-down -o out");
     let output = drill.args(bounds.iter().flat_map(|bound| ["--require", bound])).output().expect("it runs");
@@ -17,7 +17,7 @@ fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
     assert_eq!(crate::common::status(&output), 1, "{screen}");
     assert_line(&screen, &["100% of gets", "failed", "1%"]);
     assert_has_all(&one_line(&screen), &["✗ ops.success", "✓ get.latency_ok.p90", "in region "]);
-    // No bound is about puts. Those of the region that is up wait for its own replicas, and half of all fail.
+    // No bound covers puts. Puts in the surviving region wait for its local replicas, and half of all puts fail.
     let during = place.table("out/windows.csv").into_iter().find(|row| row["window"] == "during").expect("it was open");
     let failed: f64 = during["pooled.put.failed.fraction"].parse().expect("the latencies of the drill are stored");
     assert!((failed - 0.5).abs() < 0.03, "{failed}");
@@ -26,7 +26,7 @@ fn a_drill_checks_a_required_bound_for_the_clients_of_each_region_separately() {
 #[test]
 fn choose_judges_each_region_of_a_fault_case_separately() {
     let mut scenario = crate::common::read_json("tests/data/bounds/two-regions.json");
-    // The region has a fiftieth of the load, and its nodes take 50 ms where the others take 1 ms.
+    // Region b has a fiftieth of the load, and its nodes take 50 ms per read instead of 1 ms.
     let group = |name: &str, rate: &str| json!({ "name": name, "location": format!("region:{name}"), "arrival": { "open": { "rate": rate } }, "mix": { "get": 1 } });
     let slow = json!([{ "at": "0s", "slow": { "nodes": "region:b", "storage": 50 } }]);
     (scenario["duration"], scenario["clients"]) = ("1s".into(), json!([group("a", "490/s"), group("b", "10/s")]));
@@ -44,8 +44,10 @@ fn a_small_group_for_which_a_bound_fails_is_named() {
     let fixed = [("cluster.replication.n", "3"), ("cluster.replication.r", "1"), ("cluster.replication.w", "1")];
     let answer = chosen_within(overridden("own-levels", &fixed), "ops.success>=98%", 5);
     assert_eq!(answer.settings[0].fit, Fit::Meets, "0.75 % of all operations fail");
-    let warning =
-        answer.warnings.iter().find_map(|one| one.strip_prefix("with N=3 R=1 W=1, ops.success of clients billing "));
+    let warning = answer
+        .warnings
+        .iter()
+        .find_map(|warning_text| warning_text.strip_prefix("with N=3 R=1 W=1, ops.success of clients billing "));
     let success: f64 = warning.and_then(|rest| rest.split('%').next()?.parse().ok()).expect("the group is named");
     assert!((success - 25.0).abs() < 12.0, "{success}");
     assert!(!answer.warnings.concat().contains("clients app"), "{:?}", answer.warnings);
@@ -53,10 +55,10 @@ fn a_small_group_for_which_a_bound_fails_is_named() {
 
 #[test]
 fn choose_recommends_no_read_level_if_all_client_groups_override_it() {
-    let own = [("clients.app.r", "quorum"), ("clients.app.arrival.open.rate", "50/s"), ("script", "[]")];
-    let scenario = overridden("own-levels", &own).require("ops.success>=90%").expect("it is a bound");
+    let overrides = [("clients.app.r", "quorum"), ("clients.app.arrival.open.rate", "50/s"), ("script", "[]")];
+    let scenario = overridden("own-levels", &overrides).require("ops.success>=90%").expect("it is a bound");
     let sweep = scenario.budget(5).choose().expect("it is valid");
     let answer = sweep.answer().expect("a choice has one");
     assert!(answer.statement.starts_with("N=2 R=own W=1 is the cheapest"), "{}", answer.statement);
-    assert!(sweep.notices().iter().any(|one| one.starts_with("clients app, billing keep their own `r`")));
+    assert!(sweep.notices().iter().any(|notice| notice.starts_with("clients app, billing keep their own `r`")));
 }

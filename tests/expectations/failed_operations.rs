@@ -1,4 +1,4 @@
-//! In every command, a bound on a percentile counts a failed operation as slower than any limit.
+//! Tests that every command counts a failed operation as slower than any limit when it checks a percentile bound.
 
 use dynamo_sim::{Fit, Scenario, Status};
 use serde_json::json;
@@ -6,8 +6,10 @@ use serde_json::json;
 use super::{bound_scenario, chosen};
 use crate::common::{Folder, assert_has_all, assert_line, folder};
 
-/// Of 1,000 gets a run, those of the last 20 % are refused at once. The others take a time that is uniform from 1 to 11 ms,
-/// so the median of all gets with failures ranked last is 1 + 10 · 0.5/0.8 = 7.25 ms. The metric has 1 + 10 · 0.3/0.8 = 4.75 ms.
+/// Creates a scenario with 1,000 gets per run, of which the last 20% are refused immediately.
+///
+/// The others have a uniform latency of 1 to 11 ms, so the median with failures ranked last is
+/// 1 + 10 · 0.5/0.8 = 7.25 ms. The stored metric ranks them as fast, which gives 1 + 10 · 0.3/0.8 = 4.75 ms.
 fn refusing(expectation: &str) -> Folder {
     let scenario = r#"{ "version": 1, "duration": "1s",
       "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 },
@@ -42,15 +44,15 @@ fn failures_raise_the_judged_percentile_but_not_the_stored_metric() {
     let place = refusing(r#"{ "metric": "get.latency.p50", "at_most": "6ms" }"#);
     assert_line(&place.screen(COMMANDS[0], 1), &["failed", "slowest"]);
     let summary = place.json("run/summary.json");
-    let [judged, stored] = [&summary["expect"][0]["value"], &summary["metrics"]["get.latency.p50_ms"]];
+    let [checked, stored] = [&summary["expect"][0]["value"], &summary["metrics"]["get.latency.p50_ms"]];
     let is_near = |value: &serde_json::Value, ms: f64| value.as_f64().is_some_and(|value| (value - ms).abs() < 0.5);
-    assert!(is_near(judged, 7.25) && is_near(stored, 4.75), "{judged} {stored}");
+    assert!(is_near(checked, 7.25) && is_near(stored, 4.75), "{checked} {stored}");
     refusing(r#"{ "metric": "get.latency.p50", "at_most": "8ms" }"#).ok(COMMANDS[0]);
 }
 
 #[test]
 fn failures_violate_a_percentile_bound_even_with_too_few_samples() {
-    // P99.9 needs 10,000 gets, of which it allows 10 to fail.
+    // P99.9 needs 10,000 gets, and allows 10 of them to fail.
     refusing(r#"{ "metric": "get.latency.p999", "below": "1s" }"#).exits(COMMANDS[0], 1, &["it allows 0.1%"]);
     refusing(r#"{ "metric": "get.latency.p999", "window": "before", "below": "1s" }"#).exits(
         COMMANDS[0],
@@ -61,16 +63,16 @@ fn failures_violate_a_percentile_bound_even_with_too_few_samples() {
 
 #[test]
 fn ranges_ratios_and_bounds_on_successes_do_not_count_failures_as_slow() {
-    let all = [
+    let expectations = [
         json!({ "metric": "get.latency_ok.p90", "below": "11ms" }),
         json!({ "metric": "get.latency.p50", "above": "4ms", "below": "6ms" }),
         json!({ "metric": "get.latency.p50", "close_to": "4.75ms", "within": "10%" }),
         json!({ "metric": "get.latency.p90", "versus": { "metric": "get.latency_ok.p90" }, "at_most": 1 }),
     ];
-    refusing(&all.map(|one| one.to_string()).join(",")).ok(COMMANDS[0]);
+    refusing(&expectations.map(|expectation| expectation.to_string()).join(",")).ok(COMMANDS[0]);
 }
 
-/// Every get is refused within no time from the middle of the run on.
+/// Returns a scenario in which every get in the second half of the run is refused immediately.
 fn half_fail() -> Scenario {
     let crash = r#"[{ "at": "500ms", "crash": { "nodes": "n1", "announced": true } }]"#;
     bound_scenario("no-queue").overrides([("script".into(), crash.into())])
@@ -83,8 +85,8 @@ fn a_failure_counts_as_slow_however_fast_it_is_unless_the_bound_is_on_successes(
     assert_eq!((setting.fit, setting.seeds, bound.value), (Fit::Fails, 5, None), "it fails at the first look");
     assert!(bound.failed.is_some_and(|failed| (failed - 0.5).abs() < 0.04), "{bound:?}");
     assert_has_all(&setting.text, &["gets failed", "10%"]);
-    let of_successes = half_fail().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
-    assert_eq!(of_successes.expect("it is valid").status(), Status::Passed);
+    let successes_only = half_fail().require("get.latency_ok.p90<1s").and_then(|scenario| scenario.budget(5).choose());
+    assert_eq!(successes_only.expect("it is valid").status(), Status::Passed);
 }
 
 #[test]
@@ -100,7 +102,7 @@ fn a_pooled_percentile_that_failures_reach_is_infinite_and_has_no_precision() {
     assert_eq!(setting.pooled("get.latency.p99"), Some(f64::INFINITY));
     let failed: f64 = place.table("out/summary.csv")[0]["pooled.get.failed.fraction"].parse().expect("a number");
     assert!((failed - 0.5).abs() < 0.02 && precision.latencies[1].failed == Some(failed), "{precision:?}");
-    // Before the crash a get takes an exponential time with a mean of 2 ms, whose P99 is 2 ms · ln 100.
+    // Before the crash, get latency is exponential with a mean of 2 ms, so its P99 is 2 ms · ln 100.
     let before = place.table("out/windows.csv").into_iter().find(|row| row["window"] == "before").expect("it was open");
     let [low, high] = ["low", "high"].map(|end| before[&format!("pooled.get.latency.p99_ms.{end}")].parse::<f64>());
     assert!(low.is_ok_and(|low| low < 9.21) && high.is_ok_and(|high| 9.21 < high), "{before:?}");

@@ -1,4 +1,4 @@
-//! A run in which nothing bad happened raises no doubt.
+//! Tests limits on stale reads and faults when a run has none: which of them pass, and which are inconclusive.
 
 use crate::common::gate_scenarios;
 

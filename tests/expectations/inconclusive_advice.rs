@@ -1,38 +1,38 @@
-//! Advice that turns an open question into a verdict.
+//! Tests the advice printed for inconclusive results: following it leads to a verdict.
 
 use crate::common::advice::{CRASH, REGIONS, invoke, project, run};
 use crate::common::{Invocation, assert_has_all, assert_line, copy, one_line, printed, released, scenario_text};
 
 const CHOOSE: &str = "choose x.json --axis r=1,2 --budget 5";
 
-/// How the advice to increase a field begins.
+/// Prefix of the advice to increase a field.
 const RAISE: &str = "raise `";
 
 #[test]
 fn a_longer_settle_decides_a_property_that_waited_for_a_queue() {
-    let patient = "cluster.coordination.peer_timeout=4s cluster.coordination.timeout=10s";
+    let long_timeouts = "cluster.coordination.peer_timeout=4s cluster.coordination.timeout=10s";
     let crash = r#"script=[{"at":"0s","for":"2s","crash":"n1"}]"#;
-    let no_help = "cluster.hints=off cluster.read_repair=off";
+    let no_repair = "cluster.hints=off cluster.read_repair=off";
     let join = r#"cluster.spares=1 script=[{"at":"0s","for":"1800ms","crash":"n2"},{"at":"1900ms","join":"n6"}]"#;
     let late_crash = r#"clients.app.rate=200/s w=1 script=[{"at":"1900ms","for":"99ms","crash":"n1"}]"#;
     for (cause, reason) in [
         ("cluster.storage.write=400ms", "storage"),
         ("cluster.cpu=1s", "CPU"),
-        (&format!(r#"{crash} {no_help} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#), "anti-entropy"),
-        (&format!("{crash} {patient}"), "clients"),
+        (&format!(r#"{crash} {no_repair} cluster.anti_entropy={{"every":"1s","throttle":"200B/s"}}"#), "anti-entropy"),
+        (&format!("{crash} {long_timeouts}"), "clients"),
         (&format!(r#"{join} expect=["hints_find_owners"]"#), "join"),
         (r#"network.bandwidth=1kB/s cluster.spares=1 script=[{"at":"1s","join":"n6"}]"#, "gossip"),
         ("network.bandwidth=1kB/s", "in flight"),
-        (&format!(r#"{late_crash} {patient} expect=["hints_find_owners"]"#), "hint"),
+        (&format!(r#"{late_crash} {long_timeouts} expect=["hints_find_owners"]"#), "hint"),
     ] {
         let settled = |time| run(&format!(r#"clients.app.rate=50/s expect=["convergence"] {cause} settle={time}"#));
         let short = settled("5s");
         let summary = short.summary();
         let verdict = &summary["expect"][0];
         assert_eq!(verdict["decision"], "inconclusive", "{}", short.screen);
-        let because = verdict["because"].as_str().unwrap();
-        assert_has_all(because, &[reason]);
-        short.must_say(because);
+        let explanation = verdict["because"].as_str().unwrap();
+        assert_has_all(explanation, &[reason]);
+        short.must_say(explanation);
         settled("10min").must_pass();
     }
 }
@@ -96,14 +96,14 @@ fn a_bound_with_a_client_judges_that_group_alone() {
 
 #[test]
 fn the_named_command_judges_what_another_leaves_out() {
-    let stories = "check x.json --exhaustive --faults 0";
-    let of_one_setting = r#"expect=["get.latency.p50<9ms",{"metric":"ops.success","above":0.5,"where":{"r":1}}]"#;
+    let exhaustive = "check x.json --exhaustive --faults 0";
+    let single_setting = r#"expect=["get.latency.p50<9ms",{"metric":"ops.success","above":0.5,"where":{"r":1}}]"#;
     let risk = r#"failures={"disk":{"afr":0.02,"replaced_after":"1h"}} expect=["loss.chance<0.01"]"#;
     let step = r#"script=[{"at":"0s","client":"ann","put":{"key":"K","value":"v"},"expect":{"outcome":"ok"}}]"#;
     for (first, cause, advice, second) in [
-        (CHOOSE, of_one_setting, "`sweep` judges it", "sweep x.json --axis r=1,2 --seeds 5"),
+        (CHOOSE, single_setting, "`sweep` judges it", "sweep x.json --axis r=1,2 --seeds 5"),
         ("check x.json --seeds 1", risk, "`sweep` judges it", "sweep x.json --seeds 5"),
-        (stories, step, "`run` judges it", "run x.json"),
+        (exhaustive, step, "`run` judges it", "run x.json"),
     ] {
         let cause = format!("clients.app.rate=50/s {cause}");
         invoke(first, &cause).must_say(advice);
@@ -113,15 +113,15 @@ fn the_named_command_judges_what_another_leaves_out() {
 
 #[test]
 fn a_comparison_judges_replicas_after_the_settle_that_it_names() {
-    let compared = |settle| {
+    let compare = |settle| {
         let folder = project();
         folder.ok(&format!(
             "sweep x.json --seeds 5 -o a --set clients.app.rate=20/s --set {CRASH} --set settle={settle}"
         ));
         folder.screen("compare a a --details", 0)
     };
-    assert_line(&compared("0s"), &["`settle`", "1s"]);
-    assert!(!compared("1s").contains("`settle`"));
+    assert_line(&compare("0s"), &["`settle`", "1s"]);
+    assert!(!compare("1s").contains("`settle`"));
 }
 
 #[test]

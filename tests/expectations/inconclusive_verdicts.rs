@@ -1,8 +1,8 @@
-//! What an inconclusive verdict advises does decide it.
+//! Tests that the advice of an inconclusive verdict resolves it, and that a pass without faults is labelled as such.
 
 use crate::common::gate_scenarios;
 
-/// A command, the advice that it prints, and the options that follow that advice.
+/// Each case is a command, the advice that it prints, and the options that apply the advice.
 const DOUBTS: [(&str, &str, &str); 10] = [
     (r#"run plain.json --set expect=["get.latency.p99<1s"]"#, "raise `duration`", "--set duration=20s"),
     ("sweep plain.json --set sweep.seeds=2 --require get.latency.p99<1s", "more --seeds", "--seeds 20"),

@@ -1,4 +1,4 @@
-//! Bounds (`--require` and `expect`): when a setting meets one, fails it, or stays undecided.
+//! Tests of bounds (`--require` and `expect`): when a setting meets a bound, fails it, or remains undecided.
 
 mod client_groups;
 mod failed_operations;
@@ -34,7 +34,7 @@ pub fn bound_scenario(name: &str) -> Scenario {
     Scenario::load(root().join(format!("tests/data/bounds/{name}.json"))).expect("it is there")
 }
 
-/// Each disk serves 1,000 reads a second, so 1,760 a second keep two of them 88 % busy, and four 44 %.
+/// Each disk serves 1,000 reads/s, so 1,760 reads/s keep two disks 88% busy and four disks 44% busy.
 const SIZES: &str = r#"{ "version": 1, "duration": "4s",
   "cluster": { "nodes": 2, "replication": { "n": 1, "r": 1, "w": 1, "quorum": "strict" }, "storage": { "read": "1ms", "workers": 1 } },
   "network": { "within_region": "1ms" },

@@ -1,4 +1,4 @@
-//! A bound on a percentile is judged on the operations of all seeds together, and needs enough samples.
+//! Tests that a percentile bound is checked on the pooled operations of all seeds, and needs enough samples.
 
 use dynamo_sim::{Fit, Results, Status};
 
@@ -50,21 +50,29 @@ fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
     let stored = place.json("choose/summary.json")["answer"].clone();
     let answer =
         Results::open(place.join("choose")).expect("it opens").answer().expect("its journal has the latencies");
-    // Its table of quantiles is of all runs together, and hardly any get has failed.
+    // The stored quantiles are pooled over all runs, and almost no gets failed.
     let quantiles = place.table("choose/latency.csv");
     let is_median = |row: &&std::collections::BTreeMap<String, String>| {
         [&row["setting"], &row["op"], &row["outcome"], &row["quantile"]] == ["0", "get", "ok", "0.5"]
     };
     let median: f64 = quantiles.iter().find(is_median).expect("it is there")["latency_ms"].parse().expect("a number");
-    let value =
-        answer.settings.iter().find(|one| one.setting == 0).and_then(|one| one.bounds[0].value).expect("it has one");
+    let value = answer
+        .settings
+        .iter()
+        .find(|setting| setting.setting == 0)
+        .and_then(|setting| setting.bounds[0].value)
+        .expect("it has one");
     assert!((value / median - 1.0).abs() < 0.002 && stored["settings"][0]["bounds"][0]["value"] != value, "{value}");
     assert!(answer.warnings.iter().any(|text| text.contains("rare problems")), "{answer:?}");
 
     std::fs::remove_file(place.join("choose/journal.jsonl")).expect("it is there");
-    let without = Results::open(place.join("choose")).expect("it opens");
-    assert_eq!((without.answer(), without.status()), (None, Status::Inconclusive));
-    assert!(without.notices().iter().any(|notice| notice.contains("run the sweep again")), "{:?}", without.notices());
+    let without_journal = Results::open(place.join("choose")).expect("it opens");
+    assert_eq!((without_journal.answer(), without_journal.status()), (None, Status::Inconclusive));
+    assert!(
+        without_journal.notices().iter().any(|notice| notice.contains("run the sweep again")),
+        "{:?}",
+        without_journal.notices()
+    );
     place.ok("report choose");
     assert!(!place.read("choose.html").contains("is the cheapest"));
 }
@@ -88,7 +96,7 @@ fn too_few_operations_for_a_percentile_are_reported_with_the_number_each_run_nee
     assert_line(&screen, &["each run", "1,000 puts", "35", "`duration`"]);
 }
 
-/// A few very slow reads decide the P99 of each run, on disks that are 88 % busy.
+/// The disks are 88% busy, so a few very slow reads determine the P99 of each run.
 #[test]
 fn choose_names_variance_between_runs_as_the_reason_for_an_undecided_bound() {
     let command = "choose sizes.json --set sweep.axes.nodes.values=[2] --set cluster.storage.read={\"lognormal\":{\"median\":\"325us\",\"sigma\":1.5}} \

@@ -1,4 +1,4 @@
-//! A bound of `--require` asks about all runs together.
+//! Tests that `--require` checks a bound on all runs pooled, whereas `expect` checks each run.
 
 use crate::common::gate_scenarios;
 

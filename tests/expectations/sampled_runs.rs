@@ -1,4 +1,4 @@
-//! What a sampled run can say of a bound.
+//! Tests bounds in sampled runs, where a metric based on few simulated events is only a rough estimate.
 
 use dynamo_sim::campaign::{Campaign, KeptRuns, play};
 use dynamo_sim::check::Verdict;
@@ -36,7 +36,8 @@ fn the_released_shapes_keep_the_step_of_a_fact() {
     assert_eq!(campaign.evaluate(&KeptRuns::new(&campaign.wanted, [run.kept()]))[0].verdict, Verdict::NotJudged);
 }
 
-/// The crash of one second leaves about 1,000 hints, of which 20 are simulated. The long one leaves 2,400 simulated ones.
+/// The one-second crash leaves about 1,000 hints, of which 20 are simulated. The long crash leaves 2,400 simulated
+/// hints.
 #[test]
 fn the_few_hints_of_a_window_a_step_or_a_node_are_rough_beside_a_long_fault() {
     let text = r#"{ "version": 2, "duration": "400s", "sample": 50,

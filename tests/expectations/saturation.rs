@@ -1,6 +1,6 @@
-//! A setting whose disks are saturated, or whose queues still grow, is not said to meet a bound.
+//! Tests that a setting with saturated disks or growing queues is not reported as meeting a bound.
 //!
-//! The `about` of each scenario has its arithmetic.
+//! The `about` field of each scenario derives the expected values.
 
 use dynamo_sim::{Answer, Fit};
 
@@ -8,9 +8,9 @@ use super::{bound_scenario, chosen_within, overridden, sizes};
 use crate::common::{assert_has_all, has_all};
 
 #[track_caller]
-fn assert_undecided(answer: &Answer, name: &str, because: &[&str]) {
-    let setting = answer.settings.iter().find(|one| one.name == name).expect("it was tried");
-    assert!(setting.fit == Fit::Undecided && has_all(&setting.text, because), "{setting:?}");
+fn assert_undecided(answer: &Answer, name: &str, reason_parts: &[&str]) {
+    let setting = answer.settings.iter().find(|entry| entry.name == name).expect("it was tried");
+    assert!(setting.fit == Fit::Undecided && has_all(&setting.text, reason_parts), "{setting:?}");
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn a_queue_that_grows_is_found_where_no_disk_is_busy_for_the_whole_run() {
 
 #[test]
 fn a_step_up_in_latency_is_not_mistaken_for_a_growing_queue() {
-    // From 1 s on there are twice the operations, of other kinds, and each takes 100 ms more. No queue forms.
+    // From 1 s on, the load doubles with other kinds of operations, and each takes 100 ms longer. No queue forms.
     let changes = [
         ("duration", "4s"),
         ("sweep.axes.workers.values", r#"["unlimited"]"#),
@@ -88,7 +88,8 @@ fn a_chosen_setting_with_busy_disks_gets_a_warning_and_is_on_the_frontier() {
     assert!(place.json("out/summary.json")["frontier"]["best"].as_array().unwrap().contains(&1.into()));
 }
 
-/// Each request keeps three of six disks busy for 1.5 ms on average, so 2,000 a second need 9 of their 6 seconds.
+/// Each request keeps three of six disks busy for 1.5 ms on average, so 2,000 requests/s need 9 s of disk time per
+/// second, and only 6 s are available.
 #[test]
 fn a_sweep_names_the_setting_that_saturates_a_disk() {
     let text = r#"{ "version": 2, "duration": "5s", "cluster": { "nodes": 6, "storage": { "read": "1ms", "write": "2ms", "workers": 1 } },

@@ -1,4 +1,4 @@
-//! Expectations that a command does not judge.
+//! Tests how commands report the expectations that they do not check.
 
 use serde_json::{Value as Json, json};
 
@@ -11,7 +11,7 @@ fn verdicts() -> Folder {
 
 const STORIES: &str = "check two.json --exhaustive --faults";
 
-/// How a verdict counts the expectations that were left out.
+/// Text that follows the number of skipped expectations in a verdict.
 const NOT_JUDGED: &str = "expectation not judged";
 
 #[test]
@@ -84,8 +84,8 @@ fn drills_and_choices_name_what_they_drop_and_replay_with_it() {
 fn what_the_user_leaves_out_is_named_and_passes() {
     let folder = verdicts();
     let command = "run linearizable.json --set duration=100ms --where read_repair=off -o out";
-    let said = exits(&folder, command, 0, &["read_repair=mode blocking: not judged"]);
-    assert!(!said.contains(NOT_JUDGED), "{said}");
+    let output = exits(&folder, command, 0, &["read_repair=mode blocking: not judged"]);
+    assert!(!output.contains(NOT_JUDGED), "{output}");
     let summary = folder.json("out/summary.json");
     let omission = &summary["left_out"][0];
     assert_eq!(json!([omission["what"], omission["excuse"]]), json!(["read_repair=mode blocking", "user"]));
@@ -102,6 +102,6 @@ fn the_expectations_that_a_required_bound_replaces_are_named() {
 
 #[test]
 fn a_property_without_a_guarantee_is_only_not_violated() {
-    let said = exits(&verdicts(), "sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
-    assert!(said.contains("linearizable, monotonic_reads: not violated in 3 runs"), "{said}");
+    let output = exits(&verdicts(), "sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
+    assert!(output.contains("linearizable, monotonic_reads: not violated in 3 runs"), "{output}");
 }

@@ -1,4 +1,4 @@
-//! No command reports a property as passed if the run could not test it.
+//! Tests that no command reports a property as passed if the run could not test it.
 
 use crate::common::{assert_line, copy_of};
 

@@ -1,4 +1,4 @@
-//! The public API of the library, used only through the names at the root of the crate.
+//! Tests the library's public API, using only the names exported from the crate root.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -34,94 +34,94 @@ fn files(results: &Results) -> Vec<(String, Vec<u8>)> {
 #[test]
 fn the_settings_of_a_sweep_expose_their_values_and_metrics() {
     let sweep = quorums().sweep().unwrap();
-    let [one, all] = sweep.settings() else { panic!("{:?}", sweep.settings()) };
-    assert_eq!((one.to_string().as_str(), all.value("r"), all.number()), ("r = 1, w = 1", Some("3"), 1));
-    assert!(one.metric("get.latency.p50").unwrap() < all.metric("get.latency.p50_ms").unwrap());
+    let [r1, r3] = sweep.settings() else { panic!("{:?}", sweep.settings()) };
+    assert_eq!((r1.to_string().as_str(), r3.value("r"), r3.number()), ("r = 1, w = 1", Some("3"), 1));
+    assert!(r1.metric("get.latency.p50").unwrap() < r3.metric("get.latency.p50_ms").unwrap());
     let counts = (1..=3).map(|seed| {
         let run = load().set("cluster.replication", r#"{"r": 1, "w": 1}"#).unwrap().seed(seed).run().unwrap();
         run.metric("get.count").unwrap() as u64
     });
     let mut counts: Vec<u64> = counts.collect();
     counts.sort_unstable();
-    assert_eq!(one.metric("get.count"), Some(counts[1] as f64));
-    assert_eq!(one.interval("get.count"), Some((counts[0] as f64, counts[2] as f64)));
-    assert!(one.try_metric("get.latency.p999").unwrap_err().to_string().contains("too few samples"));
-    assert!(one.try_metric("get.latancy.p50").unwrap_err().to_string().contains("`get.latency.p50`"));
-    let verdicts: Vec<_> = sweep.expectations().iter().map(|one| (one.setting, one.status)).collect();
+    assert_eq!(r1.metric("get.count"), Some(counts[1] as f64));
+    assert_eq!(r1.interval("get.count"), Some((counts[0] as f64, counts[2] as f64)));
+    assert!(r1.try_metric("get.latency.p999").unwrap_err().to_string().contains("too few samples"));
+    assert!(r1.try_metric("get.latancy.p50").unwrap_err().to_string().contains("`get.latency.p50`"));
+    let verdicts: Vec<_> = sweep.expectations().iter().map(|verdict| (verdict.setting, verdict.status)).collect();
     assert_eq!((sweep.status(), verdicts), (Status::Passed, vec![(0, Status::Passed), (1, Status::Passed)]));
 }
 
 #[test]
 fn results_in_memory_are_the_files_of_the_command_line() {
-    let place = folder(&[]);
-    place.write("load.json", LOAD);
-    let scenario = Scenario::load(place.join("load.json")).unwrap().set("cluster.nodes", 4).unwrap();
-    place.ok("run load.json --set cluster.nodes=4 --history -q -o run");
-    place.ok("sweep load.json --set cluster.nodes=4 --seeds 2..4 -q -o sweep");
+    let dir = folder(&[]);
+    dir.write("load.json", LOAD);
+    let scenario = Scenario::load(dir.join("load.json")).unwrap().set("cluster.nodes", 4).unwrap();
+    dir.ok("run load.json --set cluster.nodes=4 --history -q -o run");
+    dir.ok("sweep load.json --set cluster.nodes=4 --seeds 2..4 -q -o sweep");
     let (run, sweep) = (scenario.clone().history(true).run().unwrap(), scenario.seeds(2..5).sweep().unwrap());
     for (results, name) in [(&*run, "run"), (&*sweep, "sweep")] {
-        let opened = Results::open(place.join(name)).unwrap();
+        let opened = Results::open(dir.join(name)).unwrap();
         assert_eq!(files(results), files(&opened), "{name}");
         assert_eq!(results.report().unwrap(), opened.report().unwrap());
-        results.save(place.join("saved").join(name)).unwrap();
-        assert_eq!(place.files(&format!("saved/{name}")), place.files(name));
+        results.save(dir.join("saved").join(name)).unwrap();
+        assert_eq!(dir.files(&format!("saved/{name}")), dir.files(name));
     }
-    assert!(matches!(run.save(place.join("sweep")), Err(Error::Output(_))), "other results are kept");
-    let figures = sweep.plot(place.join("figures")).unwrap();
+    assert!(matches!(run.save(dir.join("sweep")), Err(Error::Output(_))), "other results are kept");
+    let figures = sweep.plot(dir.join("figures")).unwrap();
     assert!(!figures.is_empty() && figures.iter().all(|path| path.is_file()));
 }
 
 #[test]
 fn a_sweep_in_memory_equals_the_saved_one_if_an_expected_metric_is_also_in_show() {
-    let place = folder(&[]);
+    let dir = folder(&[]);
     let text = r#"{"version": 1, "duration": "1s", "cluster": {"nodes": 3},
         "clients": [{"name": "app", "arrival": {"open": {"rate": "50/s"}}}],
         "show": {"metrics": ["read_repair.writes"]}, "expect": [{"metric": "read_repair.writes", "at_least": 0}],
         "sweep": {"axes": [{"name": "repair", "points": [
             {"label": "off", "set": {"cluster.read_repair": "off"}}, {"label": "on", "set": {}}]}]}}"#;
-    place.write("repair.json", text);
-    place.ok("sweep repair.json --seeds 1 -q -o sweep");
-    let sweep = Scenario::load(place.join("repair.json")).unwrap().seeds(1..=1).sweep().unwrap();
-    assert_eq!(files(&sweep), files(&Results::open(place.join("sweep")).unwrap()));
+    dir.write("repair.json", text);
+    dir.ok("sweep repair.json --seeds 1 -q -o sweep");
+    let sweep = Scenario::load(dir.join("repair.json")).unwrap().seeds(1..=1).sweep().unwrap();
+    assert_eq!(files(&sweep), files(&Results::open(dir.join("sweep")).unwrap()));
 }
 
 #[test]
 fn results_of_every_release_open_and_are_saved_as_they_are() {
-    let place = folder(&[]);
+    let dir = folder(&[]);
     for name in ["be0eea6/run", "be0eea6/sweep", "1b82a3f/run", "1b82a3f/sweep"] {
         let old = Results::open(crate::common::released(name)).unwrap();
         assert!(old.settings().iter().all(|setting| setting.metric("get.count").unwrap() > 0.0), "{name}");
-        old.save(place.join(name)).unwrap();
-        let copy = Results::open(place.join(name)).unwrap();
-        copy.save(place.join(name)).unwrap();
+        old.save(dir.join(name)).unwrap();
+        let copy = Results::open(dir.join(name)).unwrap();
+        copy.save(dir.join(name)).unwrap();
         assert_eq!(files(&copy), files(&old), "{name}");
     }
 }
 
 #[test]
 fn threads_shards_and_workers_give_the_same_files() {
-    let place = folder(&[]);
+    let dir = folder(&[]);
     let plan = quorums().host(Arc::new(Threads(1))).validate().unwrap();
-    let whole = files(&plan.sweep().unwrap());
-    assert_eq!(files(&quorums().host(Arc::new(Threads(4))).sweep().unwrap()), whole);
+    let expected = files(&plan.sweep().unwrap());
+    assert_eq!(files(&quorums().host(Arc::new(Threads(4))).sweep().unwrap()), expected);
 
-    let shards = ["1", "2"].map(|name| place.join(name));
+    let shards = ["1", "2"].map(|name| dir.join(name));
     for (number, path) in (1..).zip(&shards) {
         assert_eq!(plan.shard_into(Shard::new(number, 2).unwrap(), path).unwrap().runs, 3);
     }
-    assert_eq!(files(&plan.merge(&shards, Coverage::Complete, place.join("merged")).unwrap()), whole);
+    assert_eq!(files(&plan.merge(&shards, Coverage::Complete, dir.join("merged")).unwrap()), expected);
 
-    let mut writer = plan.begin_sweep(place.join("distributed")).unwrap();
+    let mut writer = plan.begin_sweep(dir.join("distributed")).unwrap();
     for job in writer.pending().into_iter().rev() {
         let line = plan.worker().simulate(job, &Threads(1)).unwrap();
         writer.add(&line).unwrap();
         assert!(matches!(writer.add(&line), Err(Error::Stored { .. })));
     }
-    assert_eq!(files(&writer.finish().unwrap()), whole);
-    assert!(plan.begin_sweep(place.join("unfinished")).unwrap().finish().is_err());
+    assert_eq!(files(&writer.finish().unwrap()), expected);
+    assert!(plan.begin_sweep(dir.join("unfinished")).unwrap().finish().is_err());
 }
 
-/// Stops after two runs of a sweep.
+/// A host that stops a sweep after two runs, or a check after two seeds.
 #[derive(Default)]
 struct Impatient(AtomicUsize);
 
@@ -145,11 +145,11 @@ impl Host for Impatient {
 
 #[test]
 fn the_caller_can_stop_a_sweep_and_resume_it_later() {
-    let place = folder(&[]);
+    let dir = folder(&[]);
     let plan = quorums().validate().unwrap();
-    let stopped = plan.clone().host(Arc::new(Impatient::default())).sweep_into(place.path());
+    let stopped = plan.clone().host(Arc::new(Impatient::default())).sweep_into(dir.path());
     assert!(matches!(&stopped, Err(Error::Interrupted(text)) if text.contains("2 of 6")), "{stopped:?}");
-    let resumed = plan.sweep_into(Destination::new(place.path()).existing(Existing::Resume)).unwrap();
+    let resumed = plan.sweep_into(Destination::new(dir.path()).existing(Existing::Resume)).unwrap();
     assert_eq!(files(&resumed), files(&plan.sweep().unwrap()));
     let check = load().seeds(3).host(Arc::new(Impatient::default())).check();
     assert!(matches!(check, Err(Error::Interrupted(_))));
@@ -180,8 +180,8 @@ fn errors_are_told_apart_by_their_variant() {
     for wrong in [quorums(), load().seeds(5..5), load().seeds(0), load().setting(0), load().chaos(true).seeds(2)] {
         assert!(matches!(wrong.run(), Err(Error::Input { .. })), "{wrong:?}");
     }
-    let (place, plan) = (folder(&[]), load().validate().unwrap());
-    let long = Destination::new(place.path()).long_table(true);
+    let (dir, plan) = (folder(&[]), load().validate().unwrap());
+    let long = Destination::new(dir.path()).long_table(true);
     assert!(plan.run_into(long.clone()).is_err() && plan.shard_into(Shard::new(1, 1).unwrap(), long).is_err());
     let violated = load().set("expect", r#"[{"metric": "get.count", "equals": 0}]"#).unwrap().run().unwrap();
     assert_eq!((violated.status(), violated.status().exit_code()), (Status::Violated, 1));
@@ -193,11 +193,11 @@ fn a_run_of_a_sweep_is_replayed_and_traced() {
     let chosen = quorums().setting_with("r", 3).seed(2);
     assert_eq!(format!("{:032x}", chosen.replay().unwrap().digest()), digests[4]);
     let trace = chosen.trace().unwrap().between(None, Some(Duration::from_millis(20))).unwrap();
-    let all = trace.lines().unwrap();
+    let all_lines = trace.lines().unwrap();
     assert!(trace.export(TraceFormat::Csv, &Layout::default()).unwrap().starts_with(b"at_ms,op,"));
     let operations = trace.kinds([EventKind::Operations]).lines().unwrap();
     let has = |lines: &[String], word: &str| lines.iter().any(|line| line.contains(word));
-    assert!(has(&all, "read request") && !has(&operations, "read request") && has(&operations, "begins: get"));
+    assert!(has(&all_lines, "read request") && !has(&operations, "read request") && has(&operations, "begins: get"));
 }
 
 #[test]
@@ -240,24 +240,24 @@ fn the_history_of_a_run_is_checked() {
 
 #[test]
 fn the_result_of_a_check_is_usable_after_its_scenario_files_are_deleted() {
-    let place = folder(&[]);
-    let path = place.join("replay.json");
+    let dir = folder(&[]);
+    let path = dir.join("replay.json");
     Scenario::save_example("trace-replay", &path, false).unwrap();
     let check = Scenario::load(&path).unwrap().seeds(1).check().unwrap();
-    drop(place);
+    drop(dir);
     assert!(check.json().contains("\"seeds\""), "{}", check.json());
 }
 
 #[test]
 fn results_whose_directory_has_changed_are_refused() {
-    let place = folder(&[]);
-    let first = load().validate().unwrap().run_into(place.join("run")).unwrap();
-    place.write("run/latency.hlog", "edited");
+    let dir = folder(&[]);
+    let first = load().validate().unwrap().run_into(dir.join("run")).unwrap();
+    dir.write("run/latency.hlog", "edited");
     assert!(first.file("summary.json").is_ok() && first.file("latency.hlog").is_err());
-    let other = Destination::new(place.join("run")).existing(Existing::Overwrite);
+    let other = Destination::new(dir.join("run")).existing(Existing::Overwrite);
     load().seed(2).validate().unwrap().run_into(other).unwrap();
-    for error in [first.save(place.join("copy")).err(), first.file("summary.json").err(), first.figures().err()] {
+    for error in [first.save(dir.join("copy")).err(), first.file("summary.json").err(), first.figures().err()] {
         assert!(error.unwrap().to_string().contains("other results"));
     }
-    assert!(!place.join("copy").exists());
+    assert!(!dir.join("copy").exists());
 }

@@ -1,4 +1,5 @@
-//! The recipes in `examples/`, with mocks in place of Slurm and Kubernetes, and what else people meet in CI.
+//! Tests the GitHub workflow and the batch recipes in `examples/`, with mocks for Slurm and Kubernetes, and related CI
+//! output.
 
 use std::fs::remove_file;
 use std::path::Path;
@@ -12,7 +13,7 @@ const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
   "network": { "within_region": "20ms", "client": "1ms" }, "expect": [ { "metric": "lost.writes", "equals": 0 } ],
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } }, "mix": { "write_then_read": 1 } } ] }"#;
 
-/// Runs a script with `examples/RECIPE` as its `$0`. Returns its exit status and what it printed.
+/// Runs a script with `examples/RECIPE` as its `$0`. Returns its exit status and output.
 fn shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
     let mut bash = Command::new("bash");
     // Within a git hook, such variables would point git to this repository.
@@ -22,8 +23,8 @@ fn shell(folder: &Folder, recipe: &str, script: &str) -> (i32, String) {
     (status(&output), printed(&output))
 }
 
-/// Runs the workflow for a pull request that changes the base of two scenarios. Returns the status of each step, and the
-/// summary.
+/// Runs the workflow for a pull request that changes the shared base of two scenarios. Returns each step's exit status
+/// and the job summary.
 fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     let folder = folder(&[
         ("scenarios/steady.json", r#"{ "extends": "../cluster.json" }"#),
@@ -38,14 +39,14 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     (steps_of_the_workflow(&folder, "SEEDS=5 FAULTS=0", |step| !step.contains("cargo")), folder.read("summary.md"))
 }
 
-/// Runs some steps of the workflow, and returns their statuses.
-fn steps_of_the_workflow(folder: &Folder, own_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
+/// Runs the workflow steps selected by `is_wanted`, and returns their exit statuses.
+fn steps_of_the_workflow(folder: &Folder, extra_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
     let env = "BASE=cluster.json SCENARIOS=scenarios DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
     let workflow = read("examples/github/cluster.yml");
     let bounds = workflow.lines().find_map(|line| line.strip_prefix("  DRILL_BOUNDS: ")).unwrap_or_default();
     let env = format!("{env} DRILL_BOUNDS='{bounds}'");
     let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
-    steps.filter(is_wanted).map(|step| shell(folder, "", &format!("{env} {own_env}\n{step}")).0).collect()
+    steps.filter(is_wanted).map(|step| shell(folder, "", &format!("{env} {extra_env}\n{step}")).0).collect()
 }
 
 #[test]
@@ -60,7 +61,7 @@ fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
         folder.write("cluster.json", base);
         steps_of_the_workflow(&folder, env, |step| step.contains("dynamo-sim check"))
     };
-    // Neither one seed nor a story without a fault shows the bug.
+    // Neither a single seed nor an exhaustive search without faults finds the bug.
     let quick = "SEEDS=1 FAULTS=0";
     assert_eq!(checks(&buggy, quick), [0, 0]);
     assert_eq!(checks(&buggy, "SEEDS=10..10 FAULTS=0"), [1, 0]);
@@ -76,21 +77,21 @@ fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
 #[test]
 #[ignore = "slow"]
 fn the_workflow_is_green_for_a_healthy_project_and_red_if_it_misses_its_sla() {
-    let judged = |base: &str| {
+    let step_statuses = |base: &str| {
         let folder = copy_of(&["gates/project"]);
         folder.write("cluster.json", base);
         steps_of_the_workflow(&folder, "SCENARIOS=s SEEDS=5 FAULTS=1", |step| step.contains(r#""$SCENARIOS"/"#))
     };
     let healthy = read("tests/data/gates/project/cluster.json");
-    assert_eq!(judged(&healthy), [0, 0, 0]);
-    assert_eq!(judged(&healthy.replace("9ms", "90ms")), [1, 0, 0]);
+    assert_eq!(step_statuses(&healthy), [0, 0, 0]);
+    assert_eq!(step_statuses(&healthy.replace("9ms", "90ms")), [1, 0, 0]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
-    let (ended, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
-    assert_eq!(ended, [0, 0, 0, 0, 0, 1, 1], "{summary}");
+    let (statuses, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
+    assert_eq!(statuses, [0, 0, 0, 0, 0, 1, 1], "{summary}");
     assert!(summary.contains("### ❌ 2 scenarios: 2 worse."), "{summary}");
     for (row, verdict) in
         [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]
@@ -102,17 +103,17 @@ fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
 #[test]
 #[ignore = "slow"]
 fn the_ci_workflow_passes_a_harmless_change_of_the_base() {
-    let (ended, summary) =
+    let (statuses, summary) =
         pull_request(Some(SCENARIO), &SCENARIO.replace(r#""client": "1ms""#, r#""client": "900us""#));
-    assert_eq!(ended, [0; 7], "{summary}");
+    assert_eq!(statuses, [0; 7], "{summary}");
     assert_none_worse(&summary, 2);
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
-    let (ended, summary) = pull_request(None, SCENARIO);
-    assert_eq!(ended, [0; 7], "{summary}");
+    let (statuses, summary) = pull_request(None, SCENARIO);
+    assert_eq!(statuses, [0; 7], "{summary}");
     assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
     assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
 }
@@ -142,7 +143,7 @@ fn the_policies_option_points_to_the_python_package() {
     }
 }
 
-/// Runs a recipe on a short `trade.json`, and asserts that it gives the files of a local sweep.
+/// Runs a recipe on a shortened `trade.json`, and asserts that it produces the same files as a local sweep.
 fn follow(recipe: &str, script: &str) -> Folder {
     let scenario = read("examples/trade.json").replace("500/s", "20/s").replace(r#""seeds": 10"#, r#""seeds": 2"#);
     let folder = folder(&[("trade.json", &scenario)]);

@@ -1,4 +1,4 @@
-//! Markdown and JUnit of every command.
+//! Tests that the Markdown and JUnit reports of each command agree with its exit status.
 
 use std::path::Path;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::commands::compare::folder_with;
 use crate::common::{Folder, PROGRAM, printed, status, text};
 
-/// Runs a shell script, and returns its exit status and what it printed.
+/// Runs a shell script, and returns its exit status and output.
 pub fn shell(folder: &Folder, script: &str) -> (i32, String) {
     let script = format!("PATH=$PROGRAMS:$PATH\n{script}");
     let mut bash = Command::new("bash");
@@ -20,7 +20,7 @@ pub fn shell(folder: &Folder, script: &str) -> (i32, String) {
 fn markdown_and_junit_reports_agree_with_the_exit_status() {
     let folder = folder_with("calm");
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
-    for (command, wanted) in [
+    for (command, expected) in [
         (r#"run s.json -o a --set expect=[{"metric":"get.count","at_least":1}]"#, 0),
         (r#"run s.json -o b --set expect=[{"metric":"get.count","equals":0}]"#, 1),
         ("sweep s.json -o c --seeds 5 --require get.latency.p9999<1s", 3),
@@ -36,16 +36,16 @@ fn markdown_and_junit_reports_agree_with_the_exit_status() {
     ] {
         let [xml, markdown] = ["junit", "markdown"].map(|format| {
             let output = folder.run(&format!("{command} --format {format}"));
-            assert_eq!(status(&output), wanted, "{command}: {}", printed(&output));
+            assert_eq!(status(&output), expected, "{command}: {}", printed(&output));
             text(&output.stdout)
         });
         // A failure outranks an error, as the exit status 1 outranks 3.
         let worst = ["<failure ", "<error "].into_iter().position(|element| xml.contains(element));
-        assert_eq!(worst, [None, Some(0), Some(1), Some(1)][wanted as usize], "{command}: {xml}");
+        assert_eq!(worst, [None, Some(0), Some(1), Some(1)][expected as usize], "{command}: {xml}");
         assert!(xml.contains("<testcase ") && xml.contains(&dynamo_sim::program()), "{xml}");
         assert!(xml.lines().filter(|line| line.contains("<test")).all(|line| line.contains(" time=")), "{xml}");
         assert!(
-            markdown.starts_with(["### ✅", "### ❌", "### ❌", "### ⚠️"][wanted as usize]),
+            markdown.starts_with(["### ✅", "### ❌", "### ❌", "### ⚠️"][expected as usize]),
             "{command}: {markdown}"
         );
     }

@@ -1,4 +1,4 @@
-//! Where a newcomer's first command goes wrong, the screen names the remedy.
+//! Tests that the output suggests a fix for common beginner mistakes.
 
 use crate::common::{copy_of, first_lines, folder, read, text};
 
@@ -7,8 +7,8 @@ fn failures_from_lost_packets_name_their_cause_and_its_remedy() {
     let (folder, remedy) = (copy_of(&["first"]), r#"network.connections={"recovers_losses":true}"#);
     folder.exits("run packet-loss.json", 0, &["Failures: ", "lost messages", remedy]);
     folder.exits("sweep packet-loss.json --seeds 2", 0, &[remedy]);
-    let mended = folder.exits(&format!("run packet-loss.json --set {remedy}"), 0, &[]);
-    assert!(!mended.contains("Failures: ") && !mended.contains("lost messages"), "{mended}");
+    let fixed = folder.exits(&format!("run packet-loss.json --set {remedy}"), 0, &[]);
+    assert!(!fixed.contains("Failures: ") && !fixed.contains("lost messages"), "{fixed}");
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn a_pass_about_lost_writes_says_at_the_top_that_no_disk_was_lost() {
 
 #[test]
 fn an_unknown_flag_or_metric_gets_the_right_spelling() {
-    for (command, says) in [
+    for (command, message) in [
         ("run smallest --r 1", "--set r=1"),
         ("run smallest --nodes=7", "--set nodes=7"),
         ("run smallest --read-repair off", "--set read_repair=off"),
@@ -55,7 +55,7 @@ fn an_unknown_flag_or_metric_gets_the_right_spelling() {
         ("choose smallest --require get.p99<20ms", "`get.latency.p99`"),
         ("run smallest --show write.p99.9", "`put.latency.p999`"),
     ] {
-        folder(&[]).refused(command, 2, says);
+        folder(&[]).refused(command, 2, message);
     }
 }
 

@@ -1,8 +1,8 @@
-//! User text is escaped in terminals, spreadsheets, commands and file names.
+//! Tests that user text is escaped in terminal output, CSV files, suggested commands and file names.
 
 use crate::common::{folder, printed};
 
-/// Its expectation fails in every setting.
+/// A sweep with labels that need escaping. Its expectation fails in every setting.
 const LABELLED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes": 3 },
     "clients": [{ "name": "u", "arrival": { "open": { "rate": "100/s" } } }],
     "expect": [{ "metric": "ops.success", "below": 0 }],
@@ -14,8 +14,8 @@ fn labels_and_keys_cannot_control_a_terminal() {
     let history = "0 :invoke :write [\"\u{1b}[2J\" a\u{1b}b]\n0 :ok :write [\"\u{1b}[2J\" a\u{1b}b]\n";
     let folder = folder(&[("x.json", LABELLED), ("h.txt", history), ("bad.txt", "0 :invoke :\u{1b}x 1")]);
     for command in ["check x.json --as-is --seeds 9 --details", "run x.json", "trace x.json", "history h.txt bad.txt"] {
-        let shown = printed(&folder.run(command));
-        assert!(shown.contains("\\u{1b}") && !shown.contains(['\u{1b}', '\u{9b}']), "{command}: {shown:?}");
+        let output = printed(&folder.run(command));
+        assert!(output.contains("\\u{1b}") && !output.contains(['\u{1b}', '\u{9b}']), "{command}: {output:?}");
     }
 }
 
@@ -30,9 +30,9 @@ fn labels_in_csv_files_are_escaped_against_formula_injection() {
 #[test]
 fn the_command_for_a_file_that_begins_with_a_dash_works() {
     let folder = folder(&[("-x.json", LABELLED)]);
-    let shown = folder.exits("check --as-is --seeds 1 -- -x.json", 1, &[]);
+    let output = folder.exits("check --as-is --seeds 1 -- -x.json", 1, &[]);
     let command = "check ./-x.json --as-is --seeds 1..1";
-    assert!(shown.contains(command), "{shown}");
+    assert!(output.contains(command), "{output}");
     folder.exits(command, 1, &[]);
 }
 

@@ -1,4 +1,4 @@
-//! The program as its users meet it: exit status, what goes to which stream, what is written and what is not.
+//! Tests the command line's exit statuses, its use of stdout and stderr, and which files it writes.
 
 use std::io::Write;
 use std::path::Path;
@@ -25,12 +25,12 @@ fn help_and_version_work_even_with_an_invalid_file() {
 fn help_has_groups_and_examples() {
     let directory = folder(&[]);
     let help = |arguments: &[&str]| text(&run(arguments, directory.path()).stdout);
-    let all = help(&["--help"]);
-    assert!(all.contains("\nRuns:\n  run ") && all.contains("\nOptions:\n"), "{all}");
+    let top_level = help(&["--help"]);
+    assert!(top_level.contains("\nRuns:\n  run ") && top_level.contains("\nOptions:\n"), "{top_level}");
     for command in ["run", "sweep", "check", "plot"] {
-        let own = help(&[command, "--help"]);
-        let examples = own.split("Examples:\n").nth(1).unwrap_or_else(|| panic!("{own}"));
-        assert!(examples.lines().count() >= 2, "{own}");
+        let command_help = help(&[command, "--help"]);
+        let examples = command_help.split("Examples:\n").nth(1).unwrap_or_else(|| panic!("{command_help}"));
+        assert!(examples.lines().count() >= 2, "{command_help}");
         for example in examples.lines() {
             assert!(example.starts_with(&format!("  dynamo-sim {command}")), "{example}");
         }
@@ -40,21 +40,21 @@ fn help_has_groups_and_examples() {
 #[test]
 fn usage_errors_come_with_a_hint() {
     let directory = folder(&[("a.json", PAIR)]);
-    let say = |arguments: &[&str], says: &str| refused(&run(arguments, directory.path()), 2, says);
-    say(&["run", "a.json", "--forse"], "--force");
-    say(&["run"], "FILE");
-    say(&["rum", "a.json"], "run");
-    say(&[], "Usage");
-    say(&["run", "a.json", "--seed", "1", "--seeds", "2"], "cannot be used with");
-    say(&["run", "a.json", "--seeds", "1..0"], "1..0");
-    say(&["run", "a.json", "--seeds", "1..1000000000000"], "more than");
-    say(&["run", "a.json", "--seed", "-1"], "");
-    say(&["run", "a.json", "--seed", "18446744073709551616"], "seed");
-    say(&["run", "a.json", "--seed", "random"], "seed");
-    say(&["run", "a.json", "-j", "0"], "");
-    say(&["run", "a.json", "--set", "cluster.replicaton.r=3"], "cluster.replicaton");
-    say(&["run", "a.json", "--set", "cluster.replication.r=7"], "cluster.replication.r");
-    say(&["run", "a.json", "--set", "cluster"], "path=value");
+    let assert_rejected = |arguments: &[&str], message: &str| refused(&run(arguments, directory.path()), 2, message);
+    assert_rejected(&["run", "a.json", "--forse"], "--force");
+    assert_rejected(&["run"], "FILE");
+    assert_rejected(&["rum", "a.json"], "run");
+    assert_rejected(&[], "Usage");
+    assert_rejected(&["run", "a.json", "--seed", "1", "--seeds", "2"], "cannot be used with");
+    assert_rejected(&["run", "a.json", "--seeds", "1..0"], "1..0");
+    assert_rejected(&["run", "a.json", "--seeds", "1..1000000000000"], "more than");
+    assert_rejected(&["run", "a.json", "--seed", "-1"], "");
+    assert_rejected(&["run", "a.json", "--seed", "18446744073709551616"], "seed");
+    assert_rejected(&["run", "a.json", "--seed", "random"], "seed");
+    assert_rejected(&["run", "a.json", "-j", "0"], "");
+    assert_rejected(&["run", "a.json", "--set", "cluster.replicaton.r=3"], "cluster.replicaton");
+    assert_rejected(&["run", "a.json", "--set", "cluster.replication.r=7"], "cluster.replication.r");
+    assert_rejected(&["run", "a.json", "--set", "cluster"], "path=value");
     assert!(!directory.path().join("results").exists(), "nothing is written");
     let hex = run(&["run", "a.json", "--seed", "0xFF", "--quiet"], directory.path());
     assert_eq!(status(&hex), 0, "{}", text(&hex.stderr));
@@ -65,18 +65,18 @@ fn usage_errors_come_with_a_hint() {
 fn input_that_cannot_be_read_is_named() {
     let directory =
         folder(&[("empty.json", ""), ("bom.json", "\u{feff}"), ("typo.json", &PAIR.replace("cluster", "claster"))]);
-    let say = |file: &str, says: &str| {
-        refused(&run(&["run", file], directory.path()), 2, says);
-        refused(&run(&["validate", file], directory.path()), 2, says);
+    let assert_rejected = |file: &str, message: &str| {
+        refused(&run(&["run", file], directory.path()), 2, message);
+        refused(&run(&["validate", file], directory.path()), 2, message);
     };
-    say("missing.json", "missing.json");
-    say(".", "directory");
-    say("empty.json", "empty");
-    say("bom.json", "empty");
-    say("typo.json", "typo.json:1:");
-    say("typo.json", "did you mean");
+    assert_rejected("missing.json", "missing.json");
+    assert_rejected(".", "directory");
+    assert_rejected("empty.json", "empty");
+    assert_rejected("bom.json", "empty");
+    assert_rejected("typo.json", "typo.json:1:");
+    assert_rejected("typo.json", "did you mean");
     std::fs::write(directory.path().join("binary.json"), [0x89, 0xfe, 0, 1]).expect("it can be written");
-    say("binary.json", "not a text file");
+    assert_rejected("binary.json", "not a text file");
     assert!(!directory.path().join("results").exists(), "nothing is written");
 }
 
@@ -154,7 +154,7 @@ fn examples_need_no_files() {
     let output = run(&["run", "trace-replay"], path);
     assert_eq!(status(&output), 0, "{}", text(&output.stderr));
     assert!(path.join("results/trace-replay/run-1/manifest.json").exists());
-    // A name that is nearly right, of an example or of a file that is there.
+    // Near misses of the name of an example or of an existing file get a suggestion.
     refused(&run(&["run", "trace-repaly"], path), 2, "did you mean `trace-replay`?");
     refused(&run(&["run", "scenarios/trace-replay.json"], path), 2, "did you mean `trace-replay`?");
     refused(&run(&["run", "something-else"], path), 2, "`dynamo-sim example` lists examples");
@@ -176,7 +176,7 @@ fn an_example_is_written_once_with_the_files_that_it_names() {
     assert_eq!(text(&written.stdout), "trace-replay.json\ntrace-replay.csv\n", "{}", text(&written.stderr));
     assert!(read("trace-replay.csv").starts_with("at,op,key,size\n"));
     assert_eq!(status(&run(&["run", "trace-replay.json"], path)), 0);
-    // The example of that name is not the file of that name.
+    // The bare name refers to the built-in example, not to the file with that stem.
     let both = run(&["validate", "trace-replay"], path);
     assert!(text(&both.stderr).contains("your file is trace-replay.json"), "{}", text(&both.stderr));
 }
@@ -219,8 +219,8 @@ fn a_full_disk_is_an_error_and_a_closed_pipe_is_not() {
         let mut process = Process::start(&mut program(arguments, directory.path()));
         drop(process.child.stdout.take());
         let output = process.output();
-        let (code, said) = (output.status.code(), text(&output.stderr));
-        assert!(code == Some(0) && !said.contains("panicked"), "{arguments:?}: {code:?} {said}");
+        let (code, stderr) = (output.status.code(), text(&output.stderr));
+        assert!(code == Some(0) && !stderr.contains("panicked"), "{arguments:?}: {code:?} {stderr}");
     }
 }
 
@@ -235,7 +235,7 @@ fn exceeding_the_ulimit_on_file_size_is_reported() {
     assert!(left.keys().all(|name| name.ends_with(".partial")), "nothing is half-written");
 }
 
-/// A generator of its own, so that a failure can be repeated.
+/// A xorshift generator with a fixed seed, so that failures are reproducible.
 struct Dice(u64);
 
 impl Dice {
@@ -247,7 +247,7 @@ impl Dice {
     }
 }
 
-/// Small, and with a bit of everything.
+/// A small scenario that uses a bit of every feature.
 const RICH: &str = r#"{ "version": 1, "duration": "200ms", "settle": "100ms", "warmup": "10ms",
   "cluster": { "nodes": 5, "spares": 1, "racks": 2, "ring": { "equal_partitions": { "per_node": 4 } }, "replication": { "n": 3, "r": 2, "w": 2 },
     "versioning": { "vector_clock": { "max_entries": 3 } }, "hints": { "scan_every": "20ms", "ttl": "1s", "throttle": "10kB/s" },
@@ -290,25 +290,25 @@ fn mutant(dice: &mut Dice) -> Vec<u8> {
         "true",
         "1000000",
     ];
-    // Half of them get one wrong value only, which is more often still a scenario.
-    let gently = dice.roll(2) == 0;
-    for _ in 0..=if gently { 0 } else { dice.roll(3) } {
-        let at = dice.roll(bytes.len());
-        match if gently { 2 } else { dice.roll(5) } {
-            0 => bytes[at] = dice.roll(256) as u8,
-            1 => drop(bytes.drain(at..(at + dice.roll(30)).min(bytes.len()))),
+    // Half of the inputs get only one wrong value, which more often leaves a valid scenario.
+    let single_value = dice.roll(2) == 0;
+    for _ in 0..=if single_value { 0 } else { dice.roll(3) } {
+        let offset = dice.roll(bytes.len());
+        match if single_value { 2 } else { dice.roll(5) } {
+            0 => bytes[offset] = dice.roll(256) as u8,
+            1 => drop(bytes.drain(offset..(offset + dice.roll(30)).min(bytes.len()))),
             2 => {
-                // A value in place of a number or a text.
-                let from = (at..bytes.len()).find(|&i| bytes[i] == b':').map_or(at, |i| i + 1);
+                // Replace a number or string with another value.
+                let from = (offset..bytes.len()).find(|&i| bytes[i] == b':').map_or(offset, |i| i + 1);
                 let to = (from..bytes.len()).find(|&i| matches!(bytes[i], b',' | b'}' | b']')).unwrap_or(bytes.len());
                 bytes.splice(from..to, numbers[dice.roll(numbers.len())].bytes());
             }
             3 => {
                 let deep = "[".repeat(dice.roll(3000));
-                bytes.splice(at..at, deep.bytes());
+                bytes.splice(offset..offset, deep.bytes());
             }
             _ => {
-                let part = bytes[at..(at + dice.roll(200)).min(bytes.len())].to_vec();
+                let part = bytes[offset..(offset + dice.roll(200)).min(bytes.len())].to_vec();
                 let to = dice.roll(bytes.len());
                 bytes.splice(to..to, part);
             }
@@ -328,19 +328,19 @@ fn corrupted_scenarios_never_crash_the_program() {
         let bytes = if round == 0 { RICH.as_bytes().to_vec() } else { mutant(&mut dice) };
         std::fs::write(&file, &bytes).expect("it can be written");
         let output = Process::start(&mut directory.command("validate m.json")).output();
-        let said = text(&output.stderr);
-        let shown = || format!("round {round}: {said}\n{}", text(&bytes));
-        assert!(matches!(output.status.code(), Some(0 | 2)) && !said.contains("panicked"), "{}", shown());
+        let stderr = text(&output.stderr);
+        let shown = || format!("round {round}: {stderr}\n{}", text(&bytes));
+        assert!(matches!(output.status.code(), Some(0 | 2)) && !stderr.contains("panicked"), "{}", shown());
         if output.status.code() == Some(0) {
             valid += 1;
-            // A mutant may ask for much; what is small enough must run.
+            // A corrupted scenario may be very expensive, so only the small ones must run.
             let big = bytes.windows(7).any(|part| part == b"1000000") || bytes.windows(6).any(|part| part == b"106751");
             if big {
                 continue;
             }
             let output = Process::start(&mut directory.command("run m.json -q --force -o out")).output();
-            let (code, said) = (output.status.code(), text(&output.stderr));
-            assert!(matches!(code, Some(0..=3)) && !said.contains("panicked"), "{code:?} {said}: {}", shown());
+            let (code, stderr) = (output.status.code(), text(&output.stderr));
+            assert!(matches!(code, Some(0..=3)) && !stderr.contains("panicked"), "{code:?} {stderr}: {}", shown());
         }
     }
     assert!(valid >= 5, "some mutants are still scenarios ({valid})");
@@ -352,9 +352,9 @@ fn a_run_writes_its_history_and_the_program_judges_it() {
         folder(&[("pair.json", PAIR), ("empty.log", ""), ("bad.log", "INFO  jepsen.util - 0\t:ok\t:read\t1\n")]);
     let path = directory.path();
     assert_eq!(status(&run(&["run", "pair.json", "--history", "--out", "out", "--quiet"], path)), 0);
-    let judged = run(&["history", "out/history.jsonl"], path);
-    let said = "out/history.jsonl: siblings, 1 operation on 1 key\n  K: linearizable\n";
-    assert_eq!((status(&judged), text(&judged.stdout)), (0, said.to_string()));
+    let checked = run(&["history", "out/history.jsonl"], path);
+    let expected = "out/history.jsonl: siblings, 1 operation on 1 key\n  K: linearizable\n";
+    assert_eq!((status(&checked), text(&checked.stdout)), (0, expected.to_string()));
     let edn = run(&["history", "out/history.jsonl", "--to", "edn"], path);
     assert!(text(&edn.stdout).starts_with("{:process 0, :type :invoke, :f :write, :value [\"K\" {:id 1"), "{edn:?}");
     assert_eq!(text(&run(&["history", "empty.log"], path).stdout), "empty.log: valid, 0 operations\n");

@@ -1,4 +1,4 @@
-//! Behaviour that all commands share: exit statuses, signals, suites and use in CI.
+//! Tests of behaviour that all commands share: exit statuses, signals, suites and use in CI.
 
 mod batch_recipes;
 pub mod ci_reports;

@@ -1,10 +1,11 @@
-//! A program that is interrupted or killed leaves nothing that looks like results, and holds no lock.
+//! Tests that a process stopped by a signal or a full disk leaves nothing that looks like finished results, and holds
+//! no lock.
 
 #![cfg(unix)]
 
 use crate::common::{Folder, Process, assert_same_files, folder, status, wait_until};
 
-/// A single run takes longer than any test waits, so a program that ends has stopped in the middle of one.
+/// A single run takes longer than any test waits, so a process that exits must have stopped mid-run.
 const ENDLESS: &str = r#"{ "version": 1, "duration": "10h", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "3000/s" } } } ], "sweep": { "seeds": 2 } }"#;
 const RUN: &str = "run endless.json -o out -j 1 --max-memory 1TB";
@@ -13,7 +14,7 @@ fn scenarios() -> Folder {
     folder(&[("endless.json", ENDLESS), ("short.json", &ENDLESS.replace("10h", "1s"))])
 }
 
-/// Starts a command, and waits until it writes results. By then it handles signals.
+/// Starts a command and waits until it has created its journal. By then its signal handlers are installed.
 fn begun(command: &mut std::process::Command, directory: &Folder) -> Process {
     let process = Process::start(command);
     wait_until("the journal exists", || directory.join("out/journal.partial").exists());
@@ -54,7 +55,7 @@ fn a_signal_that_is_ignored_stays_ignored() {
         begun(shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(directory.path()), &directory);
     let state = crate::common::read(format!("/proc/{}/status", process.child.id()));
     let ignored = state.lines().find_map(|line| line.strip_prefix("SigIgn:")).expect("Linux lists them");
-    // SIGHUP and SIGINT are the signals 1 and 2.
+    // SIGHUP and SIGINT are signals 1 and 2.
     assert_eq!(u64::from_str_radix(ignored.trim(), 16).expect("a mask") & 0b11, 0b11);
     process.signal("TERM");
     assert_eq!(status(&process.output()), 130);
@@ -86,7 +87,7 @@ fn after_a_kill_the_next_run_gives_the_same_files() {
     }
 }
 
-/// Runs a command that can write no file above so many blocks.
+/// Runs a command with a file size limit of `blocks`, and asserts that it exits with status 4.
 fn with_full_disk(directory: &Folder, blocks: u32, command: &str) {
     let line = format!("ulimit -f {blocks}; exec \"$0\" {command}");
     let mut shell = std::process::Command::new("sh");
@@ -96,7 +97,7 @@ fn with_full_disk(directory: &Folder, blocks: u32, command: &str) {
 
 #[test]
 fn after_a_full_disk_the_same_run_works() {
-    // The summary fits, and the timeline after it does not.
+    // The summary fits within the limit, but the timeline written after it does not.
     let run = "run smallest --set duration=3s --set measure.bucket=1ms -q -o out";
     let directory = folder(&[]);
     with_full_disk(&directory, 150, run);
@@ -104,19 +105,19 @@ fn after_a_full_disk_the_same_run_works() {
     directory.refused("report out", 2, "holds unfinished results");
     directory.ok(run);
     directory.write("out/notes.txt", "mine");
-    let whole = directory.files("out");
+    let complete = directory.files("out");
     with_full_disk(&directory, 150, run);
     directory.refused("run smallest -o out", 4, "holds other files");
     directory.ok(run);
-    assert_same_files(&directory.files("out"), &whole);
+    assert_same_files(&directory.files("out"), &complete);
 }
 
 #[test]
 fn a_sweep_that_filled_the_disk_says_how_to_resume() {
     let (directory, sweep) = (folder(&[]), "sweep smallest --set duration=100ms --seeds 30 -q");
     with_full_disk(&directory, 40, sweep);
-    for place in ["results/smallest", "results/smallest/sweep"] {
-        directory.exits(&format!("report {place}"), 2, &["--resume", "merge --partial"]);
+    for path in ["results/smallest", "results/smallest/sweep"] {
+        directory.exits(&format!("report {path}"), 2, &["--resume", "merge --partial"]);
     }
     directory.ok(&format!("{sweep} --resume"));
 }

@@ -1,4 +1,4 @@
-//! In a suite, an invalid, oversized or interrupted scenario does not affect the others.
+//! Tests that an invalid, oversized or interrupted scenario does not affect the rest of its suite.
 
 use serde_json::Value as Json;
 
@@ -17,30 +17,30 @@ fn suite() -> Folder {
 
 fn statuses(report: &[u8]) -> Vec<i64> {
     let report: Json = serde_json::from_slice(report).expect("one document");
-    report["scenarios"].as_array().unwrap().iter().map(|one| one["exit_status"].as_i64().unwrap()).collect()
+    report["scenarios"].as_array().unwrap().iter().map(|entry| entry["exit_status"].as_i64().unwrap()).collect()
 }
 
-/// Asserts that the suite now gives the report and the files that it gives in a folder where nothing has happened.
+/// Asserts that rerunning the suite in `disturbed` gives the same report and files as in a fresh folder.
 #[track_caller]
 fn assert_undisturbed(disturbed: &Folder) {
     let fresh = folder(&[]);
     NAMES.map(|name| format!("{name}.json")).iter().for_each(|file| fresh.write(file, disturbed.read(file)));
     let [again, first] = [disturbed, &fresh].map(|folder| folder.run(SUITE));
     assert_eq!((status(&again), text(&again.stdout)), (0, text(&first.stdout)), "{}", printed(&again));
-    for place in NAMES.map(|name| format!("out/{name}")) {
-        assert_same_files(&disturbed.files(&place), &fresh.files(&place));
+    for path in NAMES.map(|name| format!("out/{name}")) {
+        assert_same_files(&disturbed.files(&path), &fresh.files(&path));
     }
 }
 
-/// Puts another text in place of each scenario in turn.
+/// Replaces each scenario of the suite with `scenario` in turn, and asserts that only that one fails.
 fn ends_only_itself(scenario: &str, reason: &str) {
-    for (at, name) in NAMES.into_iter().enumerate() {
+    for (index, name) in NAMES.into_iter().enumerate() {
         let (folder, file) = (suite(), format!("{name}.json"));
         folder.write(&file, scenario);
         let output = folder.run(SUITE);
-        assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|own| if own == at { 2 } else { 0 }));
-        let said = text(&output.stderr);
-        assert!(status(&output) == 2 && said.contains(&file) && said.contains(reason), "{said}");
+        assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|position| if position == index { 2 } else { 0 }));
+        let stderr = text(&output.stderr);
+        assert!(status(&output) == 2 && stderr.contains(&file) && stderr.contains(reason), "{stderr}");
         folder.write(&file, tiny());
         assert_undisturbed(&folder);
     }
@@ -69,8 +69,8 @@ fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
         let line = format!("ulimit -c 0; ulimit -v 400000; exec \"$0\" run {files} --format junit");
         let mut shell = std::process::Command::new("sh");
         let output = shell.args(["-c", &line, crate::common::PROGRAM]).current_dir(folder.path()).output().unwrap();
-        let said = text(&output.stderr);
-        assert!(status(&output) == 2 && crate::common::has_line(&said, &["390 MiB", "`ulimit`"]), "{said}");
+        let stderr = text(&output.stderr);
+        assert!(status(&output) == 2 && crate::common::has_line(&stderr, &["390 MiB", "`ulimit`"]), "{stderr}");
         let xml = text(&output.stdout);
         assert_eq!(["<testsuite ", "<error "].map(|element| xml.matches(element).count()), [report, 1], "{xml}");
     }
@@ -81,7 +81,7 @@ fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
 #[ignore = "slow"]
 fn an_interrupted_suite_keeps_finished_verdicts_and_the_same_command_resumes_it() {
     use crate::common::{Process, wait_until};
-    for (at, name) in NAMES.into_iter().enumerate() {
+    for (index, name) in NAMES.into_iter().enumerate() {
         let folder = suite();
         folder.write(&format!("{name}.json"), tiny().replace("\"cluster\"", "\"sweep\":{\"seeds\":150},\"cluster\""));
         let pipe = std::process::Stdio::piped;
@@ -90,10 +90,10 @@ fn an_interrupted_suite_keeps_finished_verdicts_and_the_same_command_resumes_it(
         wait_until("a run has ended", || std::fs::read_to_string(&journal).is_ok_and(|text| text.lines().count() > 1));
         process.signal("TERM");
         let output = process.output();
-        assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|own| if own < at { 0 } else { 130 }));
-        let said = text(&output.stderr);
-        assert!(status(&output) == 130 && said.starts_with(&format!("{name}.json: interrupted")), "{said}");
-        assert!(said.contains("; the same command continues it"), "{said}");
+        assert_eq!(statuses(&output.stdout), [0, 1, 2].map(|position| if position < index { 0 } else { 130 }));
+        let stderr = text(&output.stderr);
+        assert!(status(&output) == 130 && stderr.starts_with(&format!("{name}.json: interrupted")), "{stderr}");
+        assert!(stderr.contains("; the same command continues it"), "{stderr}");
         folder.refused(&format!("run {name}.json -o out/{name} --set cluster.nodes=4"), 4, "repeat its own command");
         assert_undisturbed(&folder);
     }
@@ -118,7 +118,7 @@ fn an_invalid_scenario_keeps_its_output_folder_from_another_of_the_same_name() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_suite_finishes_if_its_program_is_replaced_or_the_end_of_children_is_ignored() {
-    // The program starts from a file that is gone.
+    // The first command starts the program from a deleted file.
     for start in ["cp \"$0\" own; exec 3<own; rm own; exec /dev/fd/3", "trap '' CHLD; exec \"$0\""] {
         let (folder, mut shell) = (suite(), std::process::Command::new("bash"));
         shell.args(["-c", &format!("{start} {SUITE}"), crate::common::PROGRAM]).current_dir(folder.path());

@@ -1,20 +1,26 @@
-//! Several scenarios in one command, and the options that commands share.
+//! Tests suites (several scenarios in one command) and the options that commands share.
 
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, folder, status, text};
 
-/// One read.
+/// Returns a scenario with a single read.
 fn scenario(expect: &Json) -> Json {
     json!({ "version": 1, "cluster": { "nodes": ["A", "B", "C"] }, "network": { "within_region": "1ms", "client": "1ms" },
         "script": [{ "at": "0ms", "client": "bob", "get": { "key": "K", "via": "A" } }], "expect": expect })
 }
 
 fn scenarios() -> Folder {
-    let with = |metric, most: Json| scenario(&json!([{ "metric": metric, "at_most": most }])).to_string();
+    let with = |metric, limit: Json| scenario(&json!([{ "metric": metric, "at_most": limit }])).to_string();
     let (good, bad) = (with("get.count", json!(1)), with("get.count", json!(0)));
-    let open = with("get.latency.p999", json!("1s"));
-    folder(&[("a.json", &good), ("b.json", &good), ("bad/a.json", &bad), ("open.json", &open), ("torn.json", "{")])
+    let inconclusive = with("get.latency.p999", json!("1s"));
+    folder(&[
+        ("a.json", &good),
+        ("b.json", &good),
+        ("bad/a.json", &bad),
+        ("open.json", &inconclusive),
+        ("torn.json", "{"),
+    ])
 }
 
 #[test]
@@ -29,18 +35,18 @@ fn the_worst_status_of_a_suite_is_shown_first_in_every_format() {
         ] {
             let (folder, count) = (scenarios(), files.split(' ').count());
             let options = ["", "-q", "-q --format json", "--format junit", "--format markdown", "--details"];
-            let [screen, quiet, json, xml, markdown, details] = options.map(|options| {
+            let [stdout, quiet, json, xml, markdown, details] = options.map(|options| {
                 let output = folder.run(&format!("{command} {files} {options}"));
                 assert_eq!(status(&output), code, "{command} {files} {options}");
                 text(&output.stdout)
             });
-            assert_eq!(String::from_iter(screen.lines().filter_map(|line| line.trim().chars().next())), marks);
-            assert!(quiet.is_empty() && details.starts_with(&screen) && details.contains("\na.json:\n"), "{details}");
+            assert_eq!(String::from_iter(stdout.lines().filter_map(|line| line.trim().chars().next())), marks);
+            assert!(quiet.is_empty() && details.starts_with(&stdout) && details.contains("\na.json:\n"), "{details}");
             let json: Json = serde_json::from_str(&json).expect("one document");
             assert!(json["exit_status"] == code && json["scenarios"][count - 1]["result"]["status"].is_string());
-            let times = |part| xml.matches(part).count();
-            assert_eq!(["<?xml", "</testsuites>", "<testsuite "].map(times), [1, 1, count]);
-            let [tests, failures, errors] = ["<testcase ", "<failure ", "<error "].map(times);
+            let occurrences = |part| xml.matches(part).count();
+            assert_eq!(["<?xml", "</testsuites>", "<testsuite "].map(occurrences), [1, 1, count]);
+            let [tests, failures, errors] = ["<testcase ", "<failure ", "<error "].map(occurrences);
             assert!(xml.contains(&format!(r#"<testsuites tests="{tests}" failures="{failures}" errors="{errors}""#)));
             assert_eq!(failures + errors == 0, code == 0);
             assert!(markdown.starts_with(&format!("### {sign} {count} scenarios")), "{markdown}");
@@ -51,16 +57,16 @@ fn the_worst_status_of_a_suite_is_shown_first_in_every_format() {
 #[test]
 fn scenarios_of_one_name_keep_their_own_results() {
     let folder = scenarios();
-    for (options, places) in [("", ["results/a/run-1", "results/a-2/run-1"]), ("-o out", ["out/a", "out/a-2"])] {
-        folder.exits(&format!("run a.json bad/a.json --force {options}"), 1, &places);
-        assert_eq!(places.map(|at| folder.json(&format!("{at}/summary.json"))["status"] == "held"), [true, false]);
+    for (options, paths) in [("", ["results/a/run-1", "results/a-2/run-1"]), ("-o out", ["out/a", "out/a-2"])] {
+        folder.exits(&format!("run a.json bad/a.json --force {options}"), 1, &paths);
+        assert_eq!(paths.map(|path| folder.json(&format!("{path}/summary.json"))["status"] == "held"), [true, false]);
     }
     folder.refused("run a.json b.json --format csv", 2, "takes one scenario");
 }
 
 #[test]
 fn the_where_option_keeps_matching_settings_and_their_expectations() {
-    // A has a copy, so R=1 takes two messages, and a higher R four.
+    // Node A is a replica, so R=1 takes two messages and a higher R takes four.
     let mut file = scenario(&json!([
         { "metric": "get.latency.max", "along": "r", "equals": ["2ms", "4ms", "4ms"] },
         { "metric": "get.count", "where": { "r": [1, 2] }, "equals": 0 },
@@ -103,8 +109,8 @@ fn quiet_commands_say_nothing_and_a_dry_drill_writes_nothing() {
 #[test]
 fn a_scenario_without_expectations_is_not_counted_as_passed() {
     let tested = scenario(&json!([{ "metric": "get.count", "equals": 1 }])).to_string();
-    let place = folder(&[("a.json", &tested), ("b.json", &scenario(&json!([])).to_string())]);
+    let dir = folder(&[("a.json", &tested), ("b.json", &scenario(&json!([])).to_string())]);
     for format in ["text", "markdown"] {
-        place.exits(&format!("run a.json b.json --format {format}"), 0, &["1 passed, 1 without expectations", "– b"]);
+        dir.exits(&format!("run a.json b.json --format {format}"), 0, &["1 passed, 1 without expectations", "– b"]);
     }
 }

@@ -1,4 +1,4 @@
-//! Arguments as the shells of Windows hand them over: with their wildcards, and from `cmd` with their single quotes.
+//! Tests arguments as Windows shells pass them: wildcards are not expanded, and `cmd` keeps single quotes.
 
 use crate::common::{Folder, folder, json_files, scenario_text};
 
@@ -27,7 +27,7 @@ fn a_wildcard_stands_for_its_files_in_every_command() {
 #[test]
 fn a_wildcard_does_not_take_the_files_that_its_command_writes() {
     let folder = project();
-    // With a count of nodes, `--test` would also try each test on two larger clusters.
+    // With a node count instead of names, `--test` would also try each test on two larger clusters.
     let options = r#"--exhaustive --faults 0 --set r=1 --set expect=["stale.reads=0"] --test
         --set cluster.nodes=["n1","n2","n3"]"#;
     folder.exits(&format!("check s[1]/*.json {options} -o s[1]"), 1, &["2 violated", "b-stale-reads.json"]);

@@ -1,9 +1,11 @@
-//! The whole route from a harmful edit, through the workflow's checks and the commands in their reports, to lasting tests.
+//! End-to-end tests: the workflow's checks catch a harmful edit, and the commands in their reports generate regression
+//! tests that keep working after other edits.
 
 use super::project::{Project, STEADY, UNRELATED_EDITS, test_commands};
 use crate::common::{status, text};
 
-/// A project of `tests/data/projects`, and an edit of its base as for [`Project::edit`]. CI runs the first four.
+/// Pairs of a project in `tests/data/projects` and an edit to its base, in the syntax of [`Project::edit`]. CI runs the
+/// first four.
 const HARMFUL_EDITS: &[(&str, &str)] = &[
     ("dynamo", "cluster.versioning=vector_clock"),
     ("cassandra", "cluster.storage.flush=10s"),
@@ -28,7 +30,7 @@ const HARMFUL_EDITS: &[(&str, &str)] = &[
 ];
 const EDITS_IN_CI: usize = 4;
 
-/// The checks of the example workflow, with limits on their time.
+/// The example workflow's checks, with limits on their running time.
 const CHECKS: [&str; 2] = ["--skip-sla --seeds 80 --fail-fast 1", "--exhaustive --faults 1 --budget 1500"];
 
 const OTHER_RINGS: [&str; 3] =

@@ -1,5 +1,5 @@
-//! Draws an input that is green, and plants one violation, changed number or unfinished sweep in it. Each command must then be
-//! not green, or name what it did not judge, in each of its formats. `SABOTAGE_INPUTS` sets the number of inputs.
+//! Injects one violation, changed number or unfinished sweep into a random passing input. In every output format, each
+//! command must then either fail or report what it did not check. `SABOTAGE_INPUTS` sets the number of inputs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,23 +14,23 @@ use crate::common::{
 
 const FORMATS: [&str; 4] = ["text", "json", "junit", "markdown"];
 
-/// By what was planted and the command: an example of a result that is green and silent.
+/// Maps an injected failure and a command to sample output that passed without mentioning the failure.
 type Found = BTreeMap<String, String>;
 
 fn green_scenario(dice: &mut Dice) -> Json {
-    let all = [json!("lost.writes = 0"), json!("no_lost_acknowledged_writes"), json!("stale.reads <= 0")];
+    let expectations = [json!("lost.writes = 0"), json!("no_lost_acknowledged_writes"), json!("stale.reads <= 0")];
     json!({
         "version": dice.between(1, 2), "duration": "1s", "settle": "1s",
         "cluster": { "nodes": dice.between(3, 4), "versioning": "dotted", "replication": { "quorum": "strict" } },
         "network": { "within_region": "1ms" },
         "chaos": [],
         "clients": [{ "rate": "60/s", "keys": 2, "mix": { "get": 1, "put": 1 } }],
-        "expect": all[..dice.between(1, 3) as usize],
+        "expect": expectations[..dice.between(1, 3) as usize],
         "sweep": if dice.between(0, 1) == 0 { json!({}) } else { json!({ "axes": { "r": [2, 3] } }) },
     })
 }
 
-/// Makes a scenario ask for something that is false. Returns the word that names it.
+/// Makes a scenario require something false. Returns the word that identifies the violation in reports.
 fn plant(kind: u64, scenario: &mut Json) -> &'static str {
     let (axis, none) = (json!({ "sweep": { "axes": { "r": [2, 3] } } }), json!({}));
     let few_gets = |field: &str, value: Json| json!({ "metric": "get.count", "below": 1, field: value });
@@ -71,34 +71,34 @@ fn plant(kind: u64, scenario: &mut Json) -> &'static str {
             ("stale.reads", json!("stale.reads < 1"), fields)
         }
     };
-    scenario["expect"].as_array_mut().unwrap().extend(Some(expectation).filter(|one| !one.is_null()));
+    scenario["expect"].as_array_mut().unwrap().extend(Some(expectation).filter(|value| !value.is_null()));
     fields.as_object().unwrap().iter().for_each(|(name, value)| scenario[name] = value.clone());
     word
 }
 
 const PLANTS: u64 = 14;
 
-/// Writes a scenario as `x.json`, with a drawn part of its fields in a base.
+/// Writes a scenario as `x.json`, with a random subset of its fields moved to a base file.
 fn write_split(folder: &Folder, dice: &mut Dice, scenario: &Json) {
-    let (mut own, mut base) = (json!({ "extends": "bases/base.json" }), json!({}));
+    let (mut derived, mut base) = (json!({ "extends": "bases/base.json" }), json!({}));
     for (name, value) in scenario.as_object().unwrap() {
-        (if dice.between(0, 1) == 0 { &mut own } else { &mut base })[name] = value.clone();
+        (if dice.between(0, 1) == 0 { &mut derived } else { &mut base })[name] = value.clone();
     }
-    folder.write("x.json", own.to_string());
+    folder.write("x.json", derived.to_string());
     folder.write("bases/base.json", base.to_string());
 }
 
-/// Whether a report says that it has not judged what `word` names.
+/// Returns whether a report says that the item identified by `word` was not checked.
 fn names(output: &Output, format: &str, word: &str) -> bool {
     let report = text(if format == "csv" { &output.stderr } else { &output.stdout });
     match format {
         "json" => is_listed(&serde_json::from_str(&report).unwrap_or_default(), word),
         "junit" => report.split("<testcase").any(|case| {
-            case.split("</testcase>").next().is_some_and(|own| own.contains("<skipped") && own.contains(word))
+            case.split("</testcase>").next().is_some_and(|body| body.contains("<skipped") && body.contains(word))
         }),
         _ => {
             let shown = one_line(report.split("<details>").next().unwrap()).replace('\\', "");
-            shown.contains(word) && ["not judged", "skipped"].iter().any(|it| shown.contains(it))
+            shown.contains(word) && ["not judged", "skipped"].iter().any(|phrase| shown.contains(phrase))
         }
     }
 }
@@ -110,7 +110,7 @@ fn is_listed(json: &Json, word: &str) -> bool {
             "skipped" => value.to_string().replace("\":\"", "=").contains(word),
             _ => is_listed(value, word),
         }),
-        Json::Array(all) => all.iter().any(|one| is_listed(one, word)),
+        Json::Array(items) => items.iter().any(|item| is_listed(item, word)),
         _ => false,
     }
 }
@@ -126,7 +126,7 @@ fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word)
                 .entry(format!("{planted}: {} as {format}", verb.join(" ")))
                 .or_insert_with(|| first_lines(12, &printed(&output)));
         }
-        // Only a green result can be silent, and other tests show that the format does not change the status.
+        // Only a pass can be silent, and other tests show that the format does not change the exit status.
         if status(&output) != 0 && search_size(true, false) {
             break;
         }
@@ -145,19 +145,19 @@ fn sabotage_a_scenario(number: u64, found: &mut Found) {
     let valid = run(&folder, "validate x.json");
     assert_eq!(status(&valid), 0, "{}: {}", planted.0, printed(&valid));
     let with_csv = [&FORMATS[..], &["csv"]].concat();
-    let mut own = vec!["run x.json", "sweep x.json --seeds 2"];
-    // A choice judges a property that cannot hold in one setting: it takes another.
-    own.extend((kind != 11).then_some("choose x.json --budget 5"));
+    let mut commands = vec!["run x.json", "sweep x.json --seeds 2"];
+    // `choose` does check a property that cannot hold in one setting: it picks another setting.
+    commands.extend((kind != 11).then_some("choose x.json --budget 5"));
     // Drills replace the axes, and say so.
-    own.extend((kind < 11).then_some("drill x.json node-down=1s"));
-    own.iter().for_each(|command| try_formats(&folder, &format!("{command} --force"), &with_csv, planted, found));
+    commands.extend((kind < 11).then_some("drill x.json node-down=1s"));
+    commands.iter().for_each(|command| try_formats(&folder, &format!("{command} --force"), &with_csv, planted, found));
     let files = dice.pick(&["x.json", "x.json", "green.json x.json", "x.json green.json"]);
     for command in ["check FILES --seeds 2", "check FILES --exhaustive --faults 0", "run green.json x.json --force"] {
         try_formats(&folder, &command.replace("FILES", files), &FORMATS, planted, found);
     }
 }
 
-/// Stores the results of `a.json` and `b.json` below `side` in a drawn layout. Returns the directory of those of `b.json`.
+/// Stores the results of `a.json` and `b.json` under `side` in the given layout. Returns the directory for `b.json`.
 fn store(folder: &Folder, side: &str, layout: u64) -> String {
     let places = [("a", "b"), ("a/sweep", "b/sweep"), ("a", "b/sweep"), ("a/sweep", "more/of/b"), ("a", "a/b")];
     let (a, b) = places[layout as usize % places.len()];
@@ -180,7 +180,7 @@ fn sabotage_results(number: u64, found: &mut Found) {
     copy(&folder.join("old"), &folder.join("new"));
     exits(&folder, "compare old new", 0, &[]);
     let (new, side) = (old.replacen("old", "new", 1), dice.pick(&["old", "new"]));
-    let hit = if side == "old" { &old } else { &new };
+    let target = if side == "old" { &old } else { &new };
     let remove = |name: &str| fs::remove_dir_all(folder.join(name)).unwrap();
     let mut commands = vec!["compare old new".to_string(), format!("replay {side}")];
     match kind {
@@ -191,38 +191,38 @@ fn sabotage_results(number: u64, found: &mut Found) {
             commands.pop();
         }
         1 | 2 => {
-            let (name, directory) = (dice.pick(&["runs.csv", "summary.csv", "latency.csv"]), folder.join(hit));
-            let edited = folder.read(&format!("{hit}/{name}")).trim_end().to_string() + "1\n";
+            let (name, directory) = (dice.pick(&["runs.csv", "summary.csv", "latency.csv"]), folder.join(target));
+            let edited = folder.read(&format!("{target}/{name}")).trim_end().to_string() + "1\n";
             if kind == 1 {
-                folder.write(&format!("{hit}/{name}"), edited);
+                folder.write(&format!("{target}/{name}"), edited);
             } else {
-                forge(&directory, "runs.csv", &with_a_greater_count(&folder.read(&format!("{hit}/runs.csv"))));
+                forge(&directory, "runs.csv", &with_a_greater_count(&folder.read(&format!("{target}/runs.csv"))));
                 commands.remove(0);
             }
         }
         3 => {
-            let journal = folder.read(&format!("{hit}/journal.jsonl"));
-            remove(hit);
-            folder.write(&format!("{hit}/journal.partial"), journal);
+            let journal = folder.read(&format!("{target}/journal.jsonl"));
+            remove(target);
+            folder.write(&format!("{target}/journal.partial"), journal);
         }
-        4 => fs::remove_file(folder.join(hit).join("manifest.json")).unwrap(),
+        4 => fs::remove_file(folder.join(target).join("manifest.json")).unwrap(),
         5 => {
-            remove(hit);
-            exits(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {hit}"), 0, &[]);
+            remove(target);
+            exits(&folder, &format!("sweep b.json --seeds 5 --shard 1/2 -o {target}"), 0, &[]);
         }
         _ => {
-            entries(folder.join(hit)).iter().for_each(|file| fs::remove_file(file).unwrap());
-            folder.write(&format!("{hit}/unfinished.partial"), "\n");
+            entries(folder.join(target)).iter().for_each(|file| fs::remove_file(file).unwrap());
+            folder.write(&format!("{target}/unfinished.partial"), "\n");
         }
     }
-    let planted = (&*format!("results {kind}"), hit.as_str());
+    let planted = (&*format!("results {kind}"), target.as_str());
     for command in commands {
         let formats = if command.starts_with("compare") { &FORMATS[..] } else { &FORMATS[..1] };
         try_formats(&folder, &command, formats, planted, found);
     }
 }
 
-/// The table with a digit appended to the first run's number of gets.
+/// Returns the table with a digit appended to the first run's `get.count`.
 fn with_a_greater_count(table: &str) -> String {
     let mut rows: Vec<_> = table.lines().map(|line| line.split(',').map(String::from).collect::<Vec<_>>()).collect();
     let column = rows[0].iter().position(|name| name == "get.count").unwrap();
@@ -232,7 +232,7 @@ fn with_a_greater_count(table: &str) -> String {
 
 #[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
 fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
-    let inputs = std::env::var("SABOTAGE_INPUTS").map_or(inputs, |all| all.parse::<u64>().expect("a count") / 2);
+    let inputs = std::env::var("SABOTAGE_INPUTS").map_or(inputs, |total| total.parse::<u64>().expect("a count") / 2);
     let mut found = Found::new();
     (0..inputs).for_each(|number| sabotage(number, &mut found));
     let first = found.values().next().cloned().unwrap_or_default();

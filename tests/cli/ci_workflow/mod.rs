@@ -1,4 +1,4 @@
-//! In CI, a healthy project is green and a broken one is red.
+//! Tests that the CI workflow passes healthy projects and fails broken ones.
 
 mod harmful_edits;
 mod injected_failures;

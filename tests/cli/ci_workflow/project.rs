@@ -1,4 +1,5 @@
-//! A user's project, laid out as the example workflow expects: `cluster.json`, and `scenarios/steady.json` on top of it.
+//! A fixture for a user's project, laid out as the example workflow expects: `cluster.json`, and
+//! `scenarios/steady.json`, which extends it.
 
 use serde_json::{Value as Json, json};
 
@@ -6,7 +7,7 @@ use crate::common::{Folder, folder, json_files, printed, read_json, run, status}
 
 pub const STEADY: &str = "scenarios/steady.json";
 
-/// Changes to a base that say nothing about the system under test.
+/// Edits to a base that do not change the system under test.
 pub const UNRELATED_EDITS: [&str; 6] = [
     r#"warmup=5s seed=77 windows.late={"from":"6s","to":"9s"}"#,
     r#"chaos=["crash"]"#,
@@ -22,7 +23,7 @@ pub struct Project {
 }
 
 impl Project {
-    /// One of the projects in `tests/data/projects`.
+    /// Loads a project from `tests/data/projects`.
     pub fn named(name: &str) -> Project {
         Project::new(read_json(format!("tests/data/projects/{name}.json")))
     }
@@ -33,7 +34,7 @@ impl Project {
         Project { folder, healthy }
     }
 
-    /// Replaces `cluster.json` by the healthy one with these edits: words of the form `PATH=VALUE`.
+    /// Rewrites `cluster.json` as the healthy base plus `edits`, a whitespace-separated list of `PATH=VALUE`.
     pub fn edit(&self, edits: &str) {
         let mut base = self.healthy.clone();
         for edit in edits.split_whitespace() {
@@ -50,7 +51,7 @@ impl Project {
         self.folder.write("cluster.json", base.to_string());
     }
 
-    /// The exit status and the output of a test, with these edits to the healthy base.
+    /// Applies `edits` to the healthy base and runs a regression test. Returns its exit status and output.
     pub fn run_test(&self, test: &str, edits: &str) -> (i32, String) {
         self.edit(edits);
         let output = self.folder.run(&format!("run {test} --force"));
@@ -71,7 +72,7 @@ impl Project {
         (status(&output), printed(&output))
     }
 
-    /// The paths of the tests that were written beside the scenario.
+    /// Returns the paths of the regression tests written next to the scenario.
     pub fn tests(&self) -> Vec<String> {
         let files = json_files(self.folder.join("scenarios"));
         let paths = files.iter().map(|path| format!("scenarios/{}", path.file_name().unwrap().display()));
@@ -79,7 +80,7 @@ impl Project {
     }
 }
 
-/// The commands in a report that write regression tests.
+/// Returns the commands in a report that write regression tests.
 pub fn test_commands(report: &str) -> Vec<&str> {
     report.lines().map(str::trim).filter(|line| line.starts_with("dynamo-sim ") && line.contains(" --test ")).collect()
 }

@@ -1,4 +1,4 @@
-//! Each file of a project gets the question that it can answer.
+//! Tests which faults `check` adds to each scenario of a project, and which expectations and files it skips.
 
 use crate::common::gate_scenarios;
 
@@ -6,14 +6,14 @@ const PAIR: &str = "project/s/steady.json project/s/chaos.json";
 
 #[test]
 fn every_format_says_that_faults_were_added() {
-    let place = gate_scenarios();
+    let dir = gate_scenarios();
     for files in ["plain.json", "plain.json node.json"] {
         for format in ["text", "markdown", "junit"] {
-            place.exits(&format!("check {files} --seeds 1 --format {format}"), 0, &["added"]);
+            dir.exits(&format!("check {files} --seeds 1 --format {format}"), 0, &["added"]);
         }
-        place.exits(&format!("check {files} --seeds 1 --format json"), 0, &[r#""faults_added": true"#]);
+        dir.exits(&format!("check {files} --seeds 1 --format json"), 0, &[r#""faults_added": true"#]);
     }
-    assert!(!place.ok("check plain.json node.json --seeds 1 --as-is").contains("added"));
+    assert!(!dir.ok("check plain.json node.json --seeds 1 --as-is").contains("added"));
 }
 
 #[test]
@@ -27,30 +27,26 @@ fn chaos_can_be_off() {
 #[test]
 #[ignore = "slow"]
 fn a_check_can_leave_the_sla_to_a_plain_run() {
-    let place = gate_scenarios();
-    place.exits(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
-    place.exits(&format!("check {PAIR} --seeds 10 --skip-sla"), 0, &["get.latency.p99 below 10ms", "not judged"]);
+    let dir = gate_scenarios();
+    dir.exits(&format!("check {PAIR} --seeds 10"), 1, &["random faults were added"]);
+    dir.exits(&format!("check {PAIR} --seeds 10 --skip-sla"), 0, &["get.latency.p99 below 10ms", "not judged"]);
     let weak = r#"--set r=1 --set w=1 --set expect=["stale.reads=0","get.latency.p50<1ns"]"#;
-    place.exits(&format!("check plain.json --seeds 10 --skip-sla {weak}"), 1, &["stale reads"]);
+    dir.exits(&format!("check plain.json --seeds 10 --skip-sla {weak}"), 1, &["stale reads"]);
 }
 
 #[test]
 fn a_suite_of_stories_skips_a_file_with_only_an_sla_unless_all_are_such() {
-    let place = gate_scenarios();
+    let dir = gate_scenarios();
     for (name, expectation) in [
         ("sla", "get.latency.p50 < 1s"),
         ("rate", "ops.success > 99%"),
         ("safe", "lost.writes = 0"),
         ("untested", "merges_keep_items"),
     ] {
-        place.write(&format!("{name}.json"), format!(r#"{{ "extends": "plain.json", "expect": ["{expectation}"] }}"#));
+        dir.write(&format!("{name}.json"), format!(r#"{{ "extends": "plain.json", "expect": ["{expectation}"] }}"#));
     }
     for (other, status) in [("safe", 0), ("rate", 3), ("untested", 3)] {
-        place.exits(
-            &format!("check sla.json {other}.json --exhaustive --faults 0"),
-            status,
-            &["– sla.json", "skipped"],
-        );
+        dir.exits(&format!("check sla.json {other}.json --exhaustive --faults 0"), status, &["– sla.json", "skipped"]);
     }
-    place.exits("check sla.json rate.json --exhaustive --format junit", 3, &["<error"]);
+    dir.exits("check sla.json rate.json --exhaustive --format junit", 3, &["<error"]);
 }

@@ -1,10 +1,10 @@
-//! Completions as the shells themselves give them.
+//! Tests the `completions` scripts in real bash, fish and zsh shells.
 
 use std::process::Command;
 
 use crate::common::{Folder, PROGRAM, folder};
 
-/// Calls the function that bash has for the program with the words of a line. Only the first call generates the script.
+/// Calls bash's completion function with the words of a line. Only the first call generates the script.
 const BASH: &str = r#"
 [[ -e script.bash ]] || "$1" completions bash > script.bash; source ./script.bash
 IFS=' ' read -ra COMP_WORDS <<< "$2"
@@ -21,7 +21,7 @@ $argv[1] completions fish | source
 complete -C $argv[2] | string replace -r '\t.*' '' | string replace -r '(.*)' '<$1>'
 "#;
 
-/// Types a line and a tab into a terminal. What is offered to zsh is printed as well.
+/// Types a line and a tab into a pseudo-terminal, and prints the candidates passed to zsh's `compadd`.
 ///
 /// The line is not cleared with Ctrl-U: before the line editor has started, the terminal itself would obey that key.
 const ZSH: &str = r#"
@@ -41,7 +41,7 @@ zpty -r shell out '*DONE*'
 print -r -- $out
 "#;
 
-/// What the shell offers for the last word of a line.
+/// Returns the shell's completions for the last word of `line`.
 fn offered(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
     let mut command = Command::new(shell);
     match shell {
@@ -58,7 +58,7 @@ fn offered(folder: &Folder, shell: &str, line: &str) -> Vec<String> {
 #[track_caller]
 fn completes(shell: &str) {
     let folder = folder(&[]);
-    for (line, wanted, other) in [
+    for (line, expected, unexpected) in [
         ("dynamo-sim sw", "sweep", "run"),
         ("dynamo-sim run --qu", "--quiet", "--seeds"),
         ("dynamo-sim check --format ju", "junit", "json"),
@@ -67,13 +67,13 @@ fn completes(shell: &str) {
         ("dynamo-sim plot results --figure trade-off-", "trade-off-get", "latency"),
         ("dynamo-sim example quick", "quickstart", "chaos"),
     ] {
-        // The generator for fish leaves out the values of arguments without an option.
-        if (shell, wanted) == ("fish", "quickstart") {
+        // The generator for fish omits the values of positional arguments.
+        if (shell, expected) == ("fish", "quickstart") {
             continue;
         }
         let words = offered(&folder, shell, line);
-        let has = |word: &str| words.iter().any(|offered| offered == word);
-        assert!(has(wanted) && !has(other), "{shell} offers for `{line}`: {words:?}");
+        let has = |word: &str| words.iter().any(|candidate| candidate == word);
+        assert!(has(expected) && !has(unexpected), "{shell} offers for `{line}`: {words:?}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Every example becomes a run in every setting, and the scripts among them come out as they say.
+//! Tests that every built-in example runs in every setting, and that scripted examples meet their expectations.
 
 use std::path::{Path, PathBuf};
 
@@ -14,11 +14,11 @@ use crate::common::{json_files, load_file, root};
 #[ignore = "slow"]
 fn every_file_in_scenarios_is_a_built_in_example() {
     let folder = root().join("scenarios");
-    let mut there = sorted_entries(&folder).expect("the folder is there");
-    there.retain(|name| name.ends_with(".json"));
-    let mut known: Vec<String> = scenario::examples::stems().map(|stem| format!("{stem}.json")).collect();
-    known.sort();
-    assert_eq!(known, there, "add it to PURPOSES");
+    let mut on_disk = sorted_entries(&folder).expect("the folder is there");
+    on_disk.retain(|name| name.ends_with(".json"));
+    let mut built_in: Vec<String> = scenario::examples::stems().map(|stem| format!("{stem}.json")).collect();
+    built_in.sort();
+    assert_eq!(built_in, on_disk, "add it to PURPOSES");
     for name in scenario::examples::names() {
         let example = scenario::examples::find(name).expect("it is there");
         load(&example, &[]).unwrap_or_else(|errors| panic!("{name} with the files that it names: {errors}"));
@@ -35,23 +35,25 @@ fn title(file: &Path, setting: &Setting) -> String {
 #[test]
 #[ignore = "slow"]
 fn every_example_becomes_a_run_in_every_setting() {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for file in json_files("scenarios") {
         let loaded = load_file(&file, &[]);
         for setting in &loaded.settings {
             match run_config(&setting.spec, 1, &loaded.files) {
                 Ok(built) => assert_eq!(built.config.seed, 1),
-                Err(errors) => wrong.extend(errors.iter().map(|error| format!("{}: {error}", title(&file, setting)))),
+                Err(errors) => {
+                    failures.extend(errors.iter().map(|error| format!("{}: {error}", title(&file, setting))))
+                }
             }
         }
     }
-    assert!(wrong.is_empty(), "every setting of every example is a run:\n{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "every setting of every example is a run:\n{}", failures.join("\n"));
 }
 
-/// What an example's scripts broke, with the steps' names.
+/// Returns a message for each violated step expectation of an example, and for each setting with unchecked steps.
 fn broken(file: &Path) -> Vec<String> {
     let loaded = load_file(file, &[]);
-    let mut broken = Vec::new();
+    let mut violations = Vec::new();
     for setting in &loaded.settings {
         let title = title(file, setting);
         let built = run_config(&setting.spec, 1, &loaded.files).unwrap_or_else(|errors| panic!("{title}: {errors:?}"));
@@ -60,16 +62,16 @@ fn broken(file: &Path) -> Vec<String> {
             let step = &built.config.steps[result.step as usize];
             let name = step.name.clone().unwrap_or_else(|| result.step.to_string());
             let reasons = result.broken.iter().flatten();
-            broken.extend(reasons.map(|reason| format!("{title} step {name}: {reason}")));
+            violations.extend(reasons.map(|reason| format!("{title} step {name}: {reason}")));
         }
         let expecting = built.config.steps.iter().filter(|step| step.expect.is_some()).count();
-        let judged = end.steps.iter().filter(|result| result.broken.is_some()).count();
-        if expecting != judged {
-            broken
-                .push(format!("{title}: {expecting} steps expect something, {judged} were judged; {:?}", end.notices));
+        let checked = end.steps.iter().filter(|result| result.broken.is_some()).count();
+        if expecting != checked {
+            violations
+                .push(format!("{title}: {expecting} steps expect something, {checked} were judged; {:?}", end.notices));
         }
     }
-    broken
+    violations
 }
 
 #[test]
@@ -86,7 +88,7 @@ fn scripted_examples_meet_the_expectations_of_their_steps() {
     assert!(broken.is_empty(), "every step comes out as its script says:\n{}", broken.join("\n"));
 }
 
-/// Enough to meet the first of everything, and short enough to do it for every setting of every example.
+/// Long enough for each kind of event to occur once, and short enough to run every setting of every example.
 const GLIMPSE: Span = Span::from_ms(300);
 
 #[test]
@@ -97,7 +99,7 @@ fn every_example_begins_to_run_in_every_setting() {
         for setting in &loaded.settings {
             let title = title(&file, setting);
             let mut spec = setting.spec.clone();
-            // Long traces and large rings are for the program that is built for speed.
+            // Long traces and large rings are left to the optimised build.
             spec.duration = spec.duration.map(|duration| duration.min(GLIMPSE));
             spec.settle = spec.settle.min(GLIMPSE);
             let built = run_config(&spec, 1, &loaded.files).unwrap_or_else(|errors| panic!("{title}: {errors:?}"));

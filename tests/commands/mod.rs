@@ -1,4 +1,4 @@
-//! Each command, as its users meet it.
+//! End-to-end tests of each command.
 
 pub mod check;
 mod choose;

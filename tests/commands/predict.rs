@@ -1,4 +1,4 @@
-//! The WARS model against published values, closed forms and brute force, and `predict` as its users meet it.
+//! Tests the WARS model against published values, closed forms and brute force, and the `predict` command end to end.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,12 @@ use serde_json::{Value as Json, json};
 use crate::common::{config, folder, read_json, root, run, text};
 
 const TRIALS: usize = 200_000;
-/// Where many worlds are looked at.
+/// The trial count for tests that cover many deployments.
 const FEWER: usize = 100_000;
-/// Pairs of R and W of N = 3 that may be stale.
+/// The `(R, W)` pairs that allow stale reads with N = 3.
 const PARTIAL: [(usize, usize); 3] = [(1, 1), (1, 2), (2, 1)];
 
-/// The legs W, A, R, S.
+/// Delay distributions of the legs W, A, R and S.
 type Four = [Dist; 4];
 
 fn all_like(write: Dist, other: Dist) -> Four {
@@ -36,41 +36,42 @@ fn disk() -> Four {
     all_like(Dist::lnkd_disk_write(), Dist::lnkd_ssd())
 }
 
-/// Of a rate per millisecond.
+/// Returns an exponential distribution with `rate` per millisecond.
 fn exponential(rate: f64) -> Dist {
     Dist::Exponential { mean: 1e6 / rate }
 }
 
-fn legs(four: &Four) -> Legs {
-    let [write, ack, read, response] = four.each_ref().map(DelaySampler::of);
+fn legs(delays: &Four) -> Legs {
+    let [write, ack, read, response] = delays.each_ref().map(DelaySampler::of);
     Legs { write, ack, read, response }
 }
 
-fn of_three(four: &Four) -> Deployment {
-    Deployment::of(vec![legs(four); 3])
+fn of_three(delays: &Four) -> Deployment {
+    Deployment::of(vec![legs(delays); 3])
 }
 
-/// Numbers by name: `1,1 p0`, `1,1 t99` (ms), `r1 p50`, `w2 p999`.
+/// Statistics by name: `1,1 p0`, `1,1 t99` (ms), `r1 p50`, `w2 p999`.
 type Numbers = BTreeMap<String, f64>;
 
 fn numbers(outcome: &Prediction) -> Numbers {
     let ms = |estimate: Estimate| estimate.value / 1e6;
-    let mut all = Numbers::new();
+    let mut stats = Numbers::new();
     for k in 1..=3 {
         for (name, q) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
-            all.insert(format!("r{k} {name}"), ms(outcome.reads(k).quantile(q)));
-            all.insert(format!("w{k} {name}"), ms(outcome.writes(k).quantile(q)));
+            stats.insert(format!("r{k} {name}"), ms(outcome.reads(k).quantile(q)));
+            stats.insert(format!("w{k} {name}"), ms(outcome.writes(k).quantile(q)));
         }
     }
     for (r, w) in PARTIAL {
-        all.insert(format!("{r},{w} p0"), outcome.waits(r, w).share_up_to(0).value);
-        all.insert(format!("{r},{w} t99"), ms(outcome.waits(r, w).quantile(0.99)));
-        all.insert(format!("{r},{w} t999"), ms(outcome.waits(r, w).quantile(0.999)));
+        stats.insert(format!("{r},{w} p0"), outcome.waits(r, w).share_up_to(0).value);
+        stats.insert(format!("{r},{w} t99"), ms(outcome.waits(r, w).quantile(0.99)));
+        stats.insert(format!("{r},{w} t999"), ms(outcome.waits(r, w).quantile(0.999)));
     }
-    all
+    stats
 }
 
-/// What differs by more than four standard errors, or a tick of a nanosecond, from values with the errors of one trial.
+/// Lists the statistics that differ from `reference` by more than four standard errors plus one nanosecond tick.
+/// `reference` holds each value with the standard error of a single trial.
 fn disagreements(measured: &Numbers, reference: &BTreeMap<String, (f64, f64)>, trials: usize) -> Vec<String> {
     let limit = |se1: f64| 4.0 * se1 / sqrt(trials as f64) + 1e-6;
     let wrong = reference.iter().filter(|(name, (value, se1))| (measured[*name] - value).abs() > limit(*se1));
@@ -80,73 +81,73 @@ fn disagreements(measured: &Numbers, reference: &BTreeMap<String, (f64, f64)>, t
 /// Values of the model computed without the simulator. The file's `note` gives the method.
 const REFERENCE: &str = "tests/data/reference/wars.json";
 
-/// Exact values of an environment and the standard errors of a single trial.
+/// Returns the exact values for an environment, with the standard errors of a single trial.
 fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
     let number = |value: &Json| value.as_f64().unwrap_or_else(|| panic!("{value} is a number"));
-    let of = &file["N3"][environment];
-    let mut all = BTreeMap::new();
+    let entry = &file["N3"][environment];
+    let mut values = BTreeMap::new();
     for k in 1..=3 {
         for (short, long) in [("r", "Lr"), ("w", "Lw")] {
-            let cell = &of[long][k.to_string()];
-            for (at, name) in ["p50", "p99", "p999"].into_iter().enumerate() {
-                all.insert(format!("{short}{k} {name}"), (number(&cell[name]), number(&cell["se1"][at])));
+            let cell = &entry[long][k.to_string()];
+            for (index, name) in ["p50", "p99", "p999"].into_iter().enumerate() {
+                values.insert(format!("{short}{k} {name}"), (number(&cell[name]), number(&cell["se1"][index])));
             }
         }
     }
     for (r, w) in PARTIAL {
-        let cell = &of["RW"][format!("{r},{w}")];
+        let cell = &entry["RW"][format!("{r},{w}")];
         for name in ["p0", "t99", "t999"] {
-            all.insert(format!("{r},{w} {name}"), (number(&cell[name]), number(&cell[format!("{name}_se1")])));
+            values.insert(format!("{r},{w} {name}"), (number(&cell[name]), number(&cell[format!("{name}_se1")])));
         }
     }
-    all
+    values
 }
 
 #[test]
 #[ignore = "slow"]
 fn published_environments_come_out_at_every_r_and_w() {
     let file = read_json(REFERENCE);
-    for (name, four) in [("LNKD-SSD", ssd()), ("LNKD-DISK", disk())] {
-        let outcome = simulate(&of_three(&four), &all_pairs(3), TRIALS, 1);
+    for (name, delays) in [("LNKD-SSD", ssd()), ("LNKD-DISK", disk())] {
+        let outcome = simulate(&of_three(&delays), &all_pairs(3), TRIALS, 1);
         let wrong = disagreements(&numbers(&outcome), &reference(&file, name), TRIALS);
         assert!(wrong.is_empty(), "{name}: {wrong:#?}");
     }
 }
 
-/// What may be wired wrong, all of it plausible.
+/// The correct model, and plausible ways to implement it wrongly.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Wiring {
     Right,
-    /// A read asks only R replicas, drawn anew.
+    /// A read queries only R replicas, sampled anew in each trial.
     AsksOnlyR,
-    /// The value is read when the response is back.
+    /// The value is read when the response arrives.
     JudgedAtReply,
     /// The coordinators are two of the replicas, and their own legs take no time.
     OwnLegsAreFree,
-    /// The direction of the test as the paper prints it: fresh if w_t + t + R <= W.
+    /// The inequality points the way the paper prints it: fresh if w_t + t + R <= W.
     AsPrinted,
-    /// The delay of a response is drawn as a write's.
+    /// The response delay is sampled from the write distribution.
     ResponseAsWrite,
 }
 
-/// Trials without anything that `wars` does: each R and W and each time is looked at by itself.
-fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
-    let [write, ack, read, response] = four.each_ref().map(Dist::compile);
+/// Runs trials without any code from `wars`, evaluating each R, W and time separately.
+fn brute_force(delays: &Four, wiring: Wiring, trials: usize) -> Numbers {
+    let [write, ack, read, response] = delays.each_ref().map(Dist::compile);
     let mut random = Stream::new(5, Purpose::Prediction, 99);
-    // By R and W: the latencies of writes have R = 0, those of reads W = 0.
+    // Indexed by R and W. Write latencies are at R = 0, and read latencies at W = 0.
     let mut columns: [[Vec<f64>; 4]; 4] = Default::default();
     for _ in 0..trials {
-        let (leads_write, leads_read) = (random.below(3) as usize, random.below(3) as usize);
-        let mut draw = |sampler: &dynamo_sim::kernel::dist::Sampler, at: usize, lead: usize| {
+        let (write_coordinator, read_coordinator) = (random.below(3) as usize, random.below(3) as usize);
+        let mut draw = |sampler: &dynamo_sim::kernel::dist::Sampler, replica: usize, coordinator: usize| {
             let ms = sampler.sample(random.bits()) as f64 / 1e6;
-            if wiring == Wiring::OwnLegsAreFree && at == lead { 0.0 } else { ms }
+            if wiring == Wiring::OwnLegsAreFree && replica == coordinator { 0.0 } else { ms }
         };
-        let w: Vec<f64> = (0..3).map(|at| draw(&write, at, leads_write)).collect();
-        let a: Vec<f64> = (0..3).map(|at| draw(&ack, at, leads_write)).collect();
-        let r: Vec<f64> = (0..3).map(|at| draw(&read, at, leads_read)).collect();
+        let w: Vec<f64> = (0..3).map(|replica| draw(&write, replica, write_coordinator)).collect();
+        let a: Vec<f64> = (0..3).map(|replica| draw(&ack, replica, write_coordinator)).collect();
+        let r: Vec<f64> = (0..3).map(|replica| draw(&read, replica, read_coordinator)).collect();
         let back = if wiring == Wiring::ResponseAsWrite { &write } else { &response };
-        let s: Vec<f64> = (0..3).map(|at| draw(back, at, leads_read)).collect();
-        let mut acks: Vec<f64> = (0..3).map(|at| w[at] + a[at]).collect();
+        let s: Vec<f64> = (0..3).map(|replica| draw(back, replica, read_coordinator)).collect();
+        let mut acks: Vec<f64> = (0..3).map(|replica| w[replica] + a[replica]).collect();
         acks.sort_by(f64::total_cmp);
         for k in 1..=3 {
             columns[0][k].push(acks[k - 1]);
@@ -154,41 +155,41 @@ fn brute_force(four: &Four, wiring: Wiring, trials: usize) -> Numbers {
         let mut order: Vec<usize> = (0..3).collect();
         random.shuffle(&mut order);
         for k in 1..=3 {
-            let mut asked = if wiring == Wiring::AsksOnlyR { order[..k].to_vec() } else { order.clone() };
-            asked.sort_by(|x, y| (r[*x] + s[*x]).total_cmp(&(r[*y] + s[*y])));
-            columns[k][0].push(r[asked[k - 1]] + s[asked[k - 1]]);
+            let mut queried = if wiring == Wiring::AsksOnlyR { order[..k].to_vec() } else { order.clone() };
+            queried.sort_by(|x, y| (r[*x] + s[*x]).total_cmp(&(r[*y] + s[*y])));
+            columns[k][0].push(r[queried[k - 1]] + s[queried[k - 1]]);
             for w_count in 1..=3 - k.min(2) {
-                let lacks = asked[..k].iter().map(|&at| {
-                    let seen_at = if wiring == Wiring::JudgedAtReply { r[at] + s[at] } else { r[at] };
+                let deficits = queried[..k].iter().map(|&replica| {
+                    let seen_at = if wiring == Wiring::JudgedAtReply { r[replica] + s[replica] } else { r[replica] };
                     match wiring {
-                        Wiring::AsPrinted => seen_at - w[at] + acks[w_count - 1],
-                        _ => w[at] - seen_at - acks[w_count - 1],
+                        Wiring::AsPrinted => seen_at - w[replica] + acks[w_count - 1],
+                        _ => w[replica] - seen_at - acks[w_count - 1],
                     }
                 });
-                let wait = lacks.fold(f64::INFINITY, f64::min).max(0.0);
+                let wait = deficits.fold(f64::INFINITY, f64::min).max(0.0);
                 columns[k][w_count].push(wait);
             }
         }
     }
-    let mut all = Numbers::new();
-    for (at, mut column) in columns.into_iter().flatten().enumerate().filter(|(_, column)| !column.is_empty()) {
-        let name = match (at / 4, at % 4) {
+    let mut stats = Numbers::new();
+    for (index, mut column) in columns.into_iter().flatten().enumerate().filter(|(_, column)| !column.is_empty()) {
+        let name = match (index / 4, index % 4) {
             (0, w) => format!("w{w}"),
             (r, 0) => format!("r{r}"),
             (r, w) => format!("{r},{w}"),
         };
         column.sort_by(f64::total_cmp);
-        let at = |q: f64| column[((q * trials as f64).ceil() - 1.0) as usize];
+        let quantile = |q: f64| column[((q * trials as f64).ceil() - 1.0) as usize];
         if name.contains(',') {
             let fresh = column.partition_point(|wait| *wait <= 0.0) as f64 / trials as f64;
-            let tail = [("p0", fresh), ("t99", at(0.99)), ("t999", at(0.999))];
-            all.extend(tail.map(|(what, value)| (format!("{name} {what}"), value)));
+            let tail = [("p0", fresh), ("t99", quantile(0.99)), ("t999", quantile(0.999))];
+            stats.extend(tail.map(|(statistic, value)| (format!("{name} {statistic}"), value)));
         } else {
-            let tail = [("p50", at(0.5)), ("p99", at(0.99)), ("p999", at(0.999))];
-            all.extend(tail.map(|(what, value)| (format!("{name} {what}"), value)));
+            let tail = [("p50", quantile(0.5)), ("p99", quantile(0.99)), ("p999", quantile(0.999))];
+            stats.extend(tail.map(|(statistic, value)| (format!("{name} {statistic}"), value)));
         }
     }
-    all
+    stats
 }
 
 #[test]
@@ -204,19 +205,19 @@ fn the_reference_values_detect_incorrect_variants_of_the_model() {
     for wiring in wirings {
         let found = disagreements(&brute_force(&disk(), wiring, trials), &exact, trials);
         assert!(!found.is_empty(), "{wiring:?} passes for the model");
-        let sees_staleness = found.iter().any(|one| one.contains("p0"));
+        let sees_staleness = found.iter().any(|message| message.contains("p0"));
         assert!(
             sees_staleness || wiring == Wiring::ResponseAsWrite,
             "{wiring:?} changes the share of fresh reads: {found:?}"
         );
     }
-    // A model that asks only R replicas is known by its slow reads, whatever is written.
+    // Querying only R replicas shows up as slow reads, regardless of the write delays.
     let found = disagreements(&brute_force(&ssd(), Wiring::AsksOnlyR, trials), &reference(&file, "LNKD-SSD"), trials);
-    assert!(found.iter().any(|one| one.starts_with("r1 p999")), "{found:?}");
+    assert!(found.iter().any(|message| message.starts_with("r1 p999")), "{found:?}");
 }
 
-/// P(stale at 0) for N = 3 with W ~ Exp(rate) and A = R = S ~ Exp(1), rates per millisecond: (R, W, value, rate of
-/// its decay).
+/// Returns `(R, W, P(stale at 0), decay rate)` for N = 3 with W ~ Exp(rate) and A = R = S ~ Exp(1). Rates are per
+/// millisecond.
 fn closed_forms(rate: f64) -> [(usize, usize, f64, f64); 3] {
     let i = |a: f64| 1.0 / a + 2.0 / (a * a) + 2.0 / (a * a * a);
     let first_reader = 3.0 / rate * (i(3.0) - i(3.0 + rate));
@@ -229,11 +230,11 @@ fn closed_forms(rate: f64) -> [(usize, usize, f64, f64); 3] {
     let second = {
         let g = |x: f64| (1.0 - exp(-x) - (1.0 - exp(-(1.0 + rate) * x)) / (1.0 + rate)) / rate;
         let f = |x: f64| 3.0 * x * exp(-x) * g(x) * g(x);
-        // Simpson's rule over all that counts.
+        // Simpson's rule over the range where the integrand is not negligible.
         let (steps, to) = (20_000, 60.0);
         let h = to / f64::from(steps);
-        let weight = |at: u32| if at == 0 || at == steps { 1.0 } else { f64::from(2 + at % 2 * 2) };
-        (0..=steps).map(|at| weight(at) * f(f64::from(at) * h)).sum::<f64>() * h / 3.0
+        let weight = |index: u32| if index == 0 || index == steps { 1.0 } else { f64::from(2 + index % 2 * 2) };
+        (0..=steps).map(|index| weight(index) * f(f64::from(index) * h)).sum::<f64>() * h / 3.0
     };
     [
         (1, 1, least_of_two * first_reader, rate),
@@ -257,9 +258,9 @@ fn exponential_delays_agree_with_their_closed_forms() {
     for (rate, fresh, after) in table {
         let deployment = of_three(&all_like(exponential(rate), exponential(1.0)));
         let outcome = simulate(&deployment, &PARTIAL, FEWER, 1);
-        for (at, (r, w, stale, decay)) in closed_forms(rate).into_iter().enumerate() {
+        for (index, (r, w, stale, decay)) in closed_forms(rate).into_iter().enumerate() {
             let name = format!("rate {rate}, r {r}, w {w}");
-            assert!((1.0 - stale - fresh[at]).abs() < 1.5e-6, "{name}: the closed form gives {}", 1.0 - stale);
+            assert!((1.0 - stale - fresh[index]).abs() < 1.5e-6, "{name}: the closed form gives {}", 1.0 - stale);
             let waits = outcome.waits(r, w);
             for t in [0.0, 0.5, 2.0, 10.0] {
                 let expected = 1.0 - stale * exp(-decay * t);
@@ -273,7 +274,10 @@ fn exponential_delays_agree_with_their_closed_forms() {
                 let limit = 4.0 * sqrt(q / (1.0 - q) / FEWER as f64) / decay + 1e-5;
                 let found = waits.quantile(q).value / 1e6;
                 assert!((found - expected).abs() < limit, "{name}: {found} ms at {q}, not {expected} ± {limit}");
-                assert!(q < 0.999 || (expected - after[at]).abs() < 1e-4, "{name}: the closed form gives {expected}");
+                assert!(
+                    q < 0.999 || (expected - after[index]).abs() < 1e-4,
+                    "{name}: the closed form gives {expected}"
+                );
             }
         }
     }
@@ -281,8 +285,8 @@ fn exponential_delays_agree_with_their_closed_forms() {
 
 #[test]
 fn quorums_that_overlap_are_always_fresh() {
-    for four in [ssd(), disk(), all_like(exponential(0.1), exponential(1.0))] {
-        let outcome = simulate(&of_three(&four), &all_pairs(3), 50_000, 2);
+    for delays in [ssd(), disk(), all_like(exponential(0.1), exponential(1.0))] {
+        let outcome = simulate(&of_three(&delays), &all_pairs(3), 50_000, 2);
         for (r, w) in all_pairs(3) {
             let share = outcome.waits(r, w).share_up_to(0).value;
             assert_eq!(share == 1.0, r + w > 3, "r {r}, w {w}: {share}");
@@ -323,14 +327,14 @@ fn replicas_with_different_delays_match_the_reference_values() {
         for (r, w) in PARTIAL {
             let expected = file["heterogeneous_replicas_mc"][name][format!("{r},{w}")]["p0"].as_f64().expect("a share");
             let found = outcome.waits(r, w).share_up_to(0).value;
-            // The reference has errors of its own, of five million trials.
+            // The reference has its own sampling error, from five million trials.
             let limit = 4.0 * sqrt(expected * (1.0 - expected) * (1.0 / FEWER as f64 + 1.0 / 5e6));
             assert!((found - expected).abs() < limit, "{name}, r {r}, w {w}: {found}, not {expected} ± {limit}");
         }
     }
 }
 
-/// The trials of a scenario's first setting.
+/// Returns the deployment for a scenario's first setting.
 fn of_scenario(source: &dyn Source, set: &[(String, String)]) -> Deployment {
     let loaded = load(source, set).unwrap_or_else(|errors| panic!("{errors}"));
     let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it is a run");
@@ -348,7 +352,7 @@ fn one_region(fit: &str) -> Memory {
 
 #[test]
 fn both_exponents_of_the_yammer_latency_fit_give_their_own_values() {
-    // P(fresh at 0) and P99.9 of writes at R = W = 1: what was computed with 3.5, and what the printed 3.35 gives.
+    // P(fresh at 0) and write P99.9 at R = W = 1, for the exponent 3.5 used in the computation and the printed 3.35.
     for (fit, fresh, write) in [("ymmr", 0.8930, 10.77), ("ymmr_as_printed", 0.8872, 11.12)] {
         let deployment = of_scenario(&one_region(fit), &[]);
         assert_eq!(deployment.legs.len(), 1, "racks without a delay of their own make no difference");
@@ -369,35 +373,35 @@ fn wide_area_predictions_place_writer_and_reader_independently() {
     let source = Disk::open(&path.to_string_lossy()).expect("it is there");
     let deployment = of_scenario(&source, &[]);
     let found = numbers(&simulate(&deployment, &all_pairs(3), TRIALS, 1));
-    // By brute force: a replica a place, 75 ms more on each leg that leaves it.
+    // Brute force: one replica per site, and 75 ms more on each leg that leaves a site.
     let mut random = Stream::new(8, Purpose::Prediction, 7);
     let (write, other) = (Dist::lnkd_disk_write().compile(), Dist::lnkd_ssd().compile());
     let mut fresh = [0u32; 3];
     let mut latencies = [const { Vec::new() }; 6];
     for _ in 0..TRIALS {
         let (writer, reader) = (random.below(3), random.below(3));
-        let far = |at: u64, place: u64| if at == place { 0 } else { 75_000_000 };
+        let far = |replica: u64, site: u64| if replica == site { 0 } else { 75_000_000 };
         let mut trial: Vec<[u64; 4]> = Vec::new();
-        for at in 0..3 {
+        for replica in 0..3 {
             let mut draw =
-                |sampler: &dynamo_sim::kernel::dist::Sampler, place| sampler.sample(random.bits()) + far(at, place);
+                |sampler: &dynamo_sim::kernel::dist::Sampler, site| sampler.sample(random.bits()) + far(replica, site);
             trial.push([draw(&write, writer), draw(&other, writer), draw(&other, reader), draw(&other, reader)]);
         }
         let mut acks: Vec<u64> = trial.iter().map(|legs| legs[0] + legs[1]).collect();
         acks.sort_unstable();
         trial.sort_by_key(|legs| legs[2] + legs[3]);
-        for (at, (r, w)) in PARTIAL.into_iter().enumerate() {
-            fresh[at] += u32::from(trial[..r].iter().any(|legs| acks[w - 1] + legs[2] >= legs[0]));
+        for (index, (r, w)) in PARTIAL.into_iter().enumerate() {
+            fresh[index] += u32::from(trial[..r].iter().any(|legs| acks[w - 1] + legs[2] >= legs[0]));
         }
         for k in 0..3 {
             latencies[k].push(acks[k]);
             latencies[3 + k].push(trial[k][2] + trial[k][3]);
         }
     }
-    for (at, (r, w)) in PARTIAL.into_iter().enumerate() {
-        let (mine, theirs) = (found[&format!("{r},{w} p0")], f64::from(fresh[at]) / TRIALS as f64);
-        let limit = 4.0 * sqrt(2.0 * theirs * (1.0 - theirs) / TRIALS as f64);
-        assert!((mine - theirs).abs() < limit, "r {r}, w {w}: {mine}, not {theirs} ± {limit}");
+    for (index, (r, w)) in PARTIAL.into_iter().enumerate() {
+        let (predicted, expected) = (found[&format!("{r},{w} p0")], f64::from(fresh[index]) / TRIALS as f64);
+        let limit = 4.0 * sqrt(2.0 * expected * (1.0 - expected) / TRIALS as f64);
+        assert!((predicted - expected).abs() < limit, "r {r}, w {w}: {predicted}, not {expected} ± {limit}");
     }
     for (name, column) in ["w1 p50", "w2 p50", "w3 p50", "r1 p50", "r2 p50", "r3 p50"].iter().zip(&mut latencies) {
         column.sort_unstable();
@@ -427,7 +431,7 @@ fn a_group_that_writes_is_predicted_from_its_own_writes() {
           { "name": "fills", "location": "region:w", "w": 3, "mix": { "put": 1 }, "arrival": { "open": { "rate": "10/s" } } } ] }"#;
     let config = config(text, &[], 1);
     let setup = trial_setup(&config, &questions(&config)[0]).expect("it can be predicted");
-    // Region e has two of the three copies. From region w the second ack would take 40 ms.
+    // Region e has two of the three replicas. From region w the second ack would take 40 ms.
     assert_eq!(simulate(&setup.deployment, &[(1, 2)], 1_000, 1).writes(2).quantile(0.99).value, 2e6);
 }
 
@@ -441,19 +445,22 @@ fn client_groups_with_different_quorums_are_predicted_separately() {
           { "name": "both", "location": "region:w", "r": 3, "w": 1, "mix": { "update": 1 }, "arrival": { "open": { "rate": "10/s" } } } ] }"#;
     let config = config(text, &[], 1);
     let all = questions(&config);
-    let said: Vec<_> = all.iter().map(|one| (one.client.map(|client| client.0), one.n, one.r, one.w)).collect();
-    assert_eq!(said, [(Some(0), 3, 1, 3), (Some(2), 3, 3, 1)], "who only writes is not asked");
-    // A place of two regions has copies in both: one way between regions is 20 ms, and back, but a client near reads near.
-    let median = |at: usize, r: usize| {
+    let summary: Vec<_> = all
+        .iter()
+        .map(|question| (question.client.map(|client| client.0), question.n, question.r, question.w))
+        .collect();
+    assert_eq!(summary, [(Some(0), 3, 1, 3), (Some(2), 3, 3, 1)], "who only writes is not asked");
+    // Both regions have replicas. The delay between regions is 20 ms each way, but a client can read from a local one.
+    let median = |index: usize, r: usize| {
         let outcome =
-            simulate(&trial_setup(&config, &all[at]).expect("it can be predicted").deployment, &[(r, 1)], 1_000, 1);
+            simulate(&trial_setup(&config, &all[index]).expect("it can be predicted").deployment, &[(r, 1)], 1_000, 1);
         (outcome.reads(r).quantile(0.5).value, outcome.writes(1).quantile(0.5).value)
     };
     assert_eq!(median(0, 1), (2e6, 2e6), "each has a copy in its own region");
     assert_eq!(median(1, 3), (40e6, 2e6), "the third is far");
 }
 
-/// Writes the scenario and predicts it; standard output, or status and standard error.
+/// Runs `predict` on `scenario`. Returns its stdout, or its exit status and stderr on failure.
 fn predict(scenario: &str, arguments: &[&str]) -> Result<String, (i32, String)> {
     let directory = folder(&[("s.json", scenario)]);
     let output = run(&[&["predict", "s.json"], arguments].concat(), directory.path());
@@ -477,23 +484,24 @@ fn the_same_seed_gives_the_same_bytes() {
         let arguments = [&["--trials", "20000", "--format", "csv"], more].concat();
         predict(SMALL, &arguments).expect("it can be predicted")
     };
-    let one = with(&["-j", "1"]);
-    assert_eq!(one, with(&["-j", "2"]));
-    assert_ne!(one, with(&["--seed", "2"]));
+    let baseline = with(&["-j", "1"]);
+    assert_eq!(baseline, with(&["-j", "2"]));
+    assert_ne!(baseline, with(&["--seed", "2"]));
     assert!(
-        one.starts_with("setting,w_axis,client,n,r,w,source,metric,value,error\n0,1,,3,1,1,predicted,fresh_at(0s),0."),
-        "{one}"
+        baseline
+            .starts_with("setting,w_axis,client,n,r,w,source,metric,value,error\n0,1,,3,1,1,predicted,fresh_at(0s),0."),
+        "{baseline}"
     );
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_ladder_leads_from_the_model_to_what_the_runs_show() {
-    let told =
+    let output =
         predict(SMALL, &["--trials", "20000", "--ladder", "--all", "--format", "json"]).expect("it can be predicted");
-    let told: Json = serde_json::from_str(&told).expect("it is JSON");
+    let output: Json = serde_json::from_str(&output).expect("it is JSON");
     for (setting, w) in [(0, 1), (1, 3)] {
-        let row = &told["settings"][setting];
+        let row = &output["settings"][setting];
         assert_eq!((&row["n"], &row["r"], &row["w"]), (&json!(3), &json!(1), &json!(w)));
         assert_eq!(row["all"].as_array().map(Vec::len), Some(9));
         let rungs = row["ladder"].as_array().expect("a ladder");
@@ -515,18 +523,18 @@ fn the_ladder_leads_from_the_model_to_what_the_runs_show() {
             "what the file does not have is no rung"
         );
         assert_eq!(rungs.last().expect("a top")["simulated"], row["simulated"], "the top is the scenario");
-        let number = |of: &Json, metric: &str| of[metric]["value"].as_f64().expect("a number");
-        // Under the model's conditions the simulator is the model: 2 · 2 000 trials.
-        let (model, low) = (&row["predicted"], &rungs[0]["simulated"]);
+        let number = |metrics: &Json, metric: &str| metrics[metric]["value"].as_f64().expect("a number");
+        // Under the model's assumptions the simulator must match the model: 2 · 2 000 trials.
+        let (model, bottom_rung) = (&row["predicted"], &rungs[0]["simulated"]);
         for metric in ["fresh_at(0s)", "get.latency.p50_ms", "put.latency.p50_ms"] {
-            let (model, low) = (number(model, metric), number(low, metric));
-            assert!((model - low).abs() < 0.05 * model, "{metric}: {low}, not {model}");
+            let (model, bottom_rung) = (number(model, metric), number(bottom_rung, metric));
+            assert!((model - bottom_rung).abs() < 0.05 * model, "{metric}: {bottom_rung}, not {model}");
         }
-        // Two more legs of 1 ms each, and then a write that a replica leads.
+        // The client hop adds two legs of 1 ms each. In the next rung a replica coordinates the write.
         let put = |rung: usize| number(&rungs[rung]["simulated"], "put.latency.p50_ms");
         assert!(put(1) > put(0) + 1.0, "the client hop takes its time: {} and {}", put(0), put(1));
     }
-    assert_eq!(told["settings"][0]["all"], told["settings"][1]["all"], "settings share their trials");
+    assert_eq!(output["settings"][0]["all"], output["settings"][1]["all"], "settings share their trials");
 }
 
 #[test]
@@ -552,9 +560,9 @@ fn scenarios_that_cannot_be_predicted_are_refused_with_the_reason() {
             "are lost",
         ),
     ];
-    for (rest, said) in cases {
+    for (rest, expected) in cases {
         let (status, message) = predict(&format!(r#"{{ "version": 1, {rest} }}"#), &[]).expect_err("it cannot be");
-        assert!(status == 2 && message.contains(said), "{status}: {message}");
+        assert!(status == 2 && message.contains(expected), "{status}: {message}");
     }
     let (status, message) = predict(SMALL, &["--after", "5"]).expect_err("a time has a unit");
     assert!(status == 2 && message.contains("--after"), "{message}");
@@ -563,8 +571,8 @@ fn scenarios_that_cannot_be_predicted_are_refused_with_the_reason() {
 #[test]
 #[ignore = "slow"]
 fn lines_fit_into_a_hundred_columns() {
-    let told = predict(SMALL, &["--trials", "20000", "--ladder", "--all"]).expect("it can be predicted");
-    let long: Vec<&str> = told.lines().filter(|line| line.chars().count() > 100).collect();
+    let output = predict(SMALL, &["--trials", "20000", "--ladder", "--all"]).expect("it can be predicted");
+    let long: Vec<&str> = output.lines().filter(|line| line.chars().count() > 100).collect();
     assert!(long.is_empty(), "{long:#?}");
-    assert!(told.contains("\nw=1  n=3  r=1\n"), "{told}");
+    assert!(output.contains("\nw=1  n=3  r=1\n"), "{output}");
 }

@@ -1,4 +1,4 @@
-//! A directory of results is all that a replay needs.
+//! Tests that `replay` reproduces runs from a results directory alone, and reports any differences.
 
 use std::fs;
 
@@ -17,7 +17,7 @@ fn project() -> Folder {
     folder(&[("in/study/a.jsonc", SCENARIO), ("in/data/my delays.csv", DELAYS)])
 }
 
-/// The results of a command, alone in a new folder.
+/// Runs `command`, and copies its results to `paper` in an otherwise empty folder.
 fn published(project: Folder, command: &str) -> Folder {
     project.ok(&format!("{command} -o out"));
     let elsewhere = folder(&[]);
@@ -29,24 +29,24 @@ fn published(project: Folder, command: &str) -> Folder {
 fn a_run_replays_to_its_digest_after_its_originals_are_deleted() {
     // Only in this order do the overrides give R=1.
     let set = r#"--set cluster.replication.r=3 --set cluster.replication={"w":3} --set cluster.replication.r=1"#;
-    let place = published(project(), &format!("run in/study/a.jsonc --seed 7 {set}"));
-    let summary = place.json("paper/summary.json");
-    place.exits("replay paper", 0, &[SAME, "a: 3 nodes", "seed 7", summary["digest"].as_str().unwrap()]);
-    place.exits("replay paper --verify", 0, &["two processes"]);
-    place.exits("report paper --playback", 0, &["playback.html"]);
-    place.refused_with("replay paper --seed 1", 2, &["seed 1", "7"]);
-    place.refused_with("replay paper --set duration=1s", 2, &["--set", "stored run"]);
+    let dir = published(project(), &format!("run in/study/a.jsonc --seed 7 {set}"));
+    let summary = dir.json("paper/summary.json");
+    dir.exits("replay paper", 0, &[SAME, "a: 3 nodes", "seed 7", summary["digest"].as_str().unwrap()]);
+    dir.exits("replay paper --verify", 0, &["two processes"]);
+    dir.exits("report paper --playback", 0, &["playback.html"]);
+    dir.refused_with("replay paper --seed 1", 2, &["seed 1", "7"]);
+    dir.refused_with("replay paper --set duration=1s", 2, &["--set", "stored run"]);
 }
 
 #[test]
 fn any_run_of_a_sweep_replays() {
     let axis = r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,4,2]}]"#;
-    let place = published(project(), &format!("sweep in/study/a.jsonc --seeds 4..5 {axis}"));
-    let digests = place.json("paper/manifest.json")["digests"].take();
-    for (which, at) in [("--setting 0", 0), ("--where r=2 --seed 5", 3)] {
-        place.exits(&format!("replay paper {which}"), 0, &[SAME, digests[at].as_str().unwrap()]);
+    let dir = published(project(), &format!("sweep in/study/a.jsonc --seeds 4..5 {axis}"));
+    let digests = dir.json("paper/manifest.json")["digests"].take();
+    for (selection, index) in [("--setting 0", 0), ("--where r=2 --seed 5", 3)] {
+        dir.exits(&format!("replay paper {selection}"), 0, &[SAME, digests[index].as_str().unwrap()]);
     }
-    place.refused("replay paper --seed 4", 2, "choose one with --setting");
+    dir.refused("replay paper --seed 4", 2, "choose one with --setting");
 }
 
 const SWEEP: &str = "sweep in/study/a.jsonc --seeds 2 --axis r=1,2";
@@ -66,26 +66,27 @@ fn all_runs_replay_however_they_were_asked_for() {
     }
 }
 
-/// The digests stay right, and so do the hashes of all files.
+/// The edit leaves the run digests intact, and the file hashes are updated to match.
 #[test]
 fn an_edited_number_in_any_file_fails_the_replay() {
-    let place = published(project(), &format!("{SWEEP} --long"));
-    let names: Vec<_> = place.files("paper").into_keys().collect();
+    let dir = published(project(), &format!("{SWEEP} --long"));
+    let names: Vec<_> = dir.files("paper").into_keys().collect();
     let mut edited = 0;
     for name in
         names.iter().filter(|name| !["manifest.json", "scenario.json"].contains(&name.as_str()) && !name.contains('/'))
     {
-        // The last digit of a file that follows a decimal point.
-        let text = place.read(&format!("paper/{name}"));
-        let is_decimal =
-            |at: &usize| text.as_bytes()[at - 1].is_ascii_digit() && text.as_bytes()[at + 1].is_ascii_digit();
-        let Some(at) = text.rmatch_indices('.').map(|(at, _)| at).find(is_decimal) else { continue };
-        let digit = if &text[at + 1..at + 2] == "7" { "8" } else { "7" };
-        forge(&place.join("paper"), name, &[&text[..=at], digit, &text[at + 2..]].concat());
-        let screen = place.screen("replay paper", 1);
-        assert_line(&screen, &["Not reproduced", "4 runs", "the same", "1 value"]);
-        assert_line(&screen, &[name.as_str()]);
-        forge(&place.join("paper"), name, &text);
+        // Change the digit after the last decimal point in the file.
+        let text = dir.read(&format!("paper/{name}"));
+        let is_decimal = |offset: &usize| {
+            text.as_bytes()[offset - 1].is_ascii_digit() && text.as_bytes()[offset + 1].is_ascii_digit()
+        };
+        let Some(offset) = text.rmatch_indices('.').map(|(offset, _)| offset).find(is_decimal) else { continue };
+        let digit = if &text[offset + 1..offset + 2] == "7" { "8" } else { "7" };
+        forge(&dir.join("paper"), name, &[&text[..=offset], digit, &text[offset + 2..]].concat());
+        let stdout = dir.screen("replay paper", 1);
+        assert_line(&stdout, &["Not reproduced", "4 runs", "the same", "1 value"]);
+        assert_line(&stdout, &[name.as_str()]);
+        forge(&dir.join("paper"), name, &text);
         edited += 1;
     }
     assert!(edited >= 7, "{edited} of {names:?}");
@@ -93,16 +94,16 @@ fn an_edited_number_in_any_file_fails_the_replay() {
 
 #[test]
 fn the_numbers_of_another_build_are_listed_and_only_its_digests_decide() {
-    let place = published(project(), SWEEP);
-    let runs = place.read("paper/runs.csv");
-    let count = &place.table("paper/runs.csv")[0]["get.count"];
+    let dir = published(project(), SWEEP);
+    let runs = dir.read("paper/runs.csv");
+    let count = &dir.table("paper/runs.csv")[0]["get.count"];
     let forged = runs.replacen(&format!(",{count},"), ",999,", 1);
-    forge(&place.join("paper"), "runs.csv", &forged);
-    reseal(&place.join("paper"), |manifest| manifest["build"] = "0123456789ab".into());
-    place.exits("replay paper", 0, &["1 value differs, which another build", &format!("stored 999, now {count}")]);
-    let digest = &place.table("paper/runs.csv")[3]["digest"];
-    forge(&place.join("paper"), "runs.csv", &runs.replace(digest.as_str(), &"0".repeat(32)));
-    place.exits("replay paper", 1, &["another digest in 1 of 4 runs", "--setting 1 --seed 2"]);
+    forge(&dir.join("paper"), "runs.csv", &forged);
+    reseal(&dir.join("paper"), |manifest| manifest["build"] = "0123456789ab".into());
+    dir.exits("replay paper", 0, &["1 value differs, which another build", &format!("stored 999, now {count}")]);
+    let digest = &dir.table("paper/runs.csv")[3]["digest"];
+    forge(&dir.join("paper"), "runs.csv", &runs.replace(digest.as_str(), &"0".repeat(32)));
+    dir.exits("replay paper", 1, &["another digest in 1 of 4 runs", "--setting 1 --seed 2"]);
 }
 
 #[test]
@@ -116,28 +117,28 @@ fn runs_with_random_faults_replay() {
 fn a_file_that_is_too_large_to_copy_is_asked_for_and_checked() {
     let (project, large) = (project(), format!("{DELAYS}#{}\n", "x".repeat(8 << 20)));
     project.write("in/data/my delays.csv", &large);
-    let place = published(project, "run in/study/a.jsonc");
-    let said = place.exits("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
-    let wanted = said.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
-    place.write(wanted, DELAYS);
-    place.refused_with("replay paper", 2, &[wanted, "not the ../data/my delays.csv"]);
-    place.write(wanted, large);
-    place.exits("replay paper", 0, &[SAME]);
+    let dir = published(project, "run in/study/a.jsonc");
+    let output = dir.exits("replay paper", 2, &["../data/my delays.csv", "8 MiB"]);
+    let wanted = output.split_once("copy it to ").unwrap().1.split_once(". ").unwrap().0;
+    dir.write(wanted, DELAYS);
+    dir.refused_with("replay paper", 2, &[wanted, "not the ../data/my delays.csv"]);
+    dir.write(wanted, large);
+    dir.exits("replay paper", 0, &[SAME]);
 }
 
 #[test]
 fn results_of_another_build_are_replayed_and_a_different_digest_fails() {
-    let place = folder(&[]);
-    copy(&crate::common::released("be0eea6/run"), &place.join("old"));
-    place.exits("replay old", 1, &["✗ Not reproduced", "The results are from dynamo-sim 0.1.0 (build be0eea6)"]);
+    let dir = folder(&[]);
+    copy(&crate::common::released("be0eea6/run"), &dir.join("old"));
+    dir.exits("replay old", 1, &["✗ Not reproduced", "The results are from dynamo-sim 0.1.0 (build be0eea6)"]);
 }
 
 #[test]
 fn running_a_stored_scenario_warns_of_the_options_it_was_first_run_with() {
-    let place = published(folder(&[]), "run smallest --seed 7 --set duration=100ms");
-    place.exits("run paper/scenario.json --set duration=50ms", 0, &["leaves out --seed 7;", "replay paper"]);
-    place.exits("sweep paper/scenario.json --seed 7 --dry-run", 0, &["leaves out --set duration=100ms;"]);
-    assert!(!place.exits("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("leaves out"));
+    let dir = published(folder(&[]), "run smallest --seed 7 --set duration=100ms");
+    dir.exits("run paper/scenario.json --set duration=50ms", 0, &["leaves out --seed 7;", "replay paper"]);
+    dir.exits("sweep paper/scenario.json --seed 7 --dry-run", 0, &["leaves out --set duration=100ms;"]);
+    assert!(!dir.exits("run paper/scenario.json --seed 7 --set duration=100ms", 0, &[]).contains("leaves out"));
 }
 
 #[test]
@@ -157,52 +158,52 @@ fn results_in_memory_can_be_replayed_and_saved_after_their_data_files_are_delete
 fn a_large_data_file_may_have_the_name_of_a_result() {
     let large = format!("{DELAYS}#{}\n", "x".repeat(8 << 20));
     let project = folder(&[("a.jsonc", &SCENARIO.replace("../data/my delays", "latency")), ("latency.csv", &large)]);
-    let place = published(project, "run a.jsonc");
-    let hash = place.json("paper/manifest.json")["data"]["latency.csv"].take();
+    let dir = published(project, "run a.jsonc");
+    let hash = dir.json("paper/manifest.json")["data"]["latency.csv"].take();
     let copy = format!("data-{:.12}-latency.csv", hash.as_str().unwrap());
-    place.exits("replay paper", 2, &["copy it to", &copy]);
-    place.write(&format!("paper/{copy}"), large);
-    place.exits("replay paper", 0, &[SAME]);
+    dir.exits("replay paper", 2, &["copy it to", &copy]);
+    dir.write(&format!("paper/{copy}"), large);
+    dir.exits("replay paper", 0, &[SAME]);
 }
 
 #[test]
 fn a_run_shrinks_and_traces_after_its_originals_are_deleted() {
     // Only the slowest delay of the file is above the bound, so the counterexample needs the file.
-    let (project, place) = (project(), folder(&[]));
+    let (project, dir) = (project(), folder(&[]));
     project.exits(r#"run in/study/a.jsonc -o out --set expect=[{"metric":"get.latency.max","below":"6ms"}]"#, 1, &[]);
-    copy(&project.join("out"), &place.join("paper"));
+    copy(&project.join("out"), &dir.join("paper"));
     drop(project);
-    place.exits("trace paper", 0, &["app/"]);
-    place.ok("shrink paper --budget 2 -o small.json");
-    fs::remove_dir_all(place.join("paper")).unwrap();
-    assert!(place.read("small.json").contains("-my_delays.csv"));
-    place.ok("run small.json");
+    dir.exits("trace paper", 0, &["app/"]);
+    dir.ok("shrink paper --budget 2 -o small.json");
+    fs::remove_dir_all(dir.join("paper")).unwrap();
+    assert!(dir.read("small.json").contains("-my_delays.csv"));
+    dir.ok("run small.json");
 }
 
 #[test]
 fn replay_prefers_a_results_directory_to_an_example_of_the_same_name() {
-    let place = folder(&[("smallest/notes.txt", "")]);
-    place.ok("run smallest --set duration=100ms -o chaos");
-    place.exits("replay chaos", 0, &[SAME, "smallest: 5 nodes"]);
-    assert!(!place.ok("replay smallest").contains(SAME), "a directory without results hides no example");
+    let dir = folder(&[("smallest/notes.txt", "")]);
+    dir.ok("run smallest --set duration=100ms -o chaos");
+    dir.exits("replay chaos", 0, &[SAME, "smallest: 5 nodes"]);
+    assert!(!dir.ok("replay smallest").contains(SAME), "a directory without results hides no example");
 }
 
 #[test]
 fn an_unexpected_digest_is_reported_in_the_first_line() {
-    let place = published(folder(&[]), "run smallest --set duration=100ms");
-    for what in ["paper", "smallest"] {
-        let said = place.exits(&format!("replay {what} --expect-digest {:032x}", 1), 1, &[]);
-        assert!(said.starts_with("✗ Not reproduced"), "{said}");
+    let dir = published(folder(&[]), "run smallest --set duration=100ms");
+    for target in ["paper", "smallest"] {
+        let output = dir.exits(&format!("replay {target} --expect-digest {:032x}", 1), 1, &[]);
+        assert!(output.starts_with("✗ Not reproduced"), "{output}");
     }
 }
 
 #[test]
 fn the_hash_of_a_policy_and_the_checksums_after_it_are_no_results() {
-    let place = published(project(), SWEEP);
-    let journal = place.read("paper/journal.jsonl");
+    let dir = published(project(), SWEEP);
+    let journal = dir.read("paper/journal.jsonl");
     let journal = journal.replacen(r#""data":{"#, r#""data":{"policy:Coin":"00ff","#, 1);
-    forge(&place.join("paper"), "journal.jsonl", &journal.replace(r#""xxh3":""#, r#""xxh3":"0"#));
-    place.exits("replay paper", 0, &[SAME]);
+    forge(&dir.join("paper"), "journal.jsonl", &journal.replace(r#""xxh3":""#, r#""xxh3":"0"#));
+    dir.exits("replay paper", 0, &[SAME]);
 }
 
 #[test]
@@ -211,20 +212,20 @@ fn other_runs_are_told_with_their_largest_change() {
     let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
       "network": { "within_region": "1ms", "client": "1ms" }, "clients": [ { "rate": "200/s", "mix": { "get": 1 } } ] }"#;
     for command in ["run a.json", "sweep a.json --seeds 2"] {
-        let place = published(folder(&[("a.json", scenario)]), command);
-        forge(&place.join("paper"), "scenario.json", &scenario.replace(r#""client": "1ms""#, r#""client": "2ms""#));
+        let dir = published(folder(&[("a.json", scenario)]), command);
+        forge(&dir.join("paper"), "scenario.json", &scenario.replace(r#""client": "1ms""#, r#""client": "2ms""#));
         for replay in ["replay paper", "replay paper --seed 1"] {
-            place.exits(replay, 1, &["largest change", "get.latency.p50, from 4 ms to 6 ms (50% more)"]);
+            dir.exits(replay, 1, &["largest change", "get.latency.p50, from 4 ms to 6 ms (50% more)"]);
         }
     }
 }
 
 #[test]
 fn runs_that_only_an_earlier_version_gives_are_told_with_that_version() {
-    let place = folder(&[]);
-    copy(&crate::common::released("46b460d/drill"), &place.join("old"));
-    let manifest = place.json("old/manifest.json");
-    let screen = place.screen("replay old", 1);
-    assert_has_all(&one_line(&screen), &["Not reproduced", "largest change"]);
-    assert_line(&screen, &["stored runs", manifest["program"].as_str().unwrap()]);
+    let dir = folder(&[]);
+    copy(&crate::common::released("46b460d/drill"), &dir.join("old"));
+    let manifest = dir.json("old/manifest.json");
+    let stdout = dir.screen("replay old", 1);
+    assert_has_all(&one_line(&stdout), &["Not reproduced", "largest change"]);
+    assert_line(&stdout, &["stored runs", manifest["program"].as_str().unwrap()]);
 }

@@ -1,4 +1,4 @@
-//! What `run` writes, prints and exits with.
+//! Tests the files, output and exit status of `run`.
 
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{History, Scenario, Status};
@@ -26,12 +26,12 @@ const LOAD: &str = r#"{
   "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] }
 }"#;
 
-/// A folder whose `pair.json` is [`PAIR`] with these expectations.
+/// Returns a folder whose `pair.json` is [`PAIR`] with the given expectations.
 fn pair(expect: &str) -> Folder {
     folder(&[("pair.json", &PAIR.replace("EXPECT", expect))])
 }
 
-/// A folder with one run of [`LOAD`] in `out`.
+/// Returns a folder with one run of [`LOAD`] in `out`.
 fn run_under_load(seed: u64) -> Folder {
     let folder = folder(&[("load.json", LOAD)]);
     folder.ok(&format!("run load.json --seed {seed} --set sweep=null -o out"));
@@ -47,7 +47,7 @@ fn a_run_writes_its_metrics_to_disk() {
     let folder = pair(r#"{ "metric": "stale.reads", "equals": 0 }"#);
     folder.ok("run pair.json -o a");
     let names: Vec<_> = folder.files("a").into_keys().collect();
-    let wanted = [
+    let expected = [
         "distributions.csv",
         "latency.csv",
         "latency.hlog",
@@ -57,7 +57,7 @@ fn a_run_writes_its_metrics_to_disk() {
         "summary.json",
         "timeline.csv",
     ];
-    assert_eq!(names, wanted);
+    assert_eq!(names, expected);
     let summary = folder.json("a/summary.json");
     assert_eq!((&summary["status"], &summary["scenario"]), (&json!("held"), &json!("pair")));
     let metrics = &summary["metrics"];
@@ -83,7 +83,7 @@ fn the_history_of_a_run_is_written_and_judged() {
     assert_eq!(folder.read("out/history.jsonl"), GOLDEN_HISTORY);
     let check = History::load(folder.join("out/history.jsonl"), None).expect("it is a history").check();
     assert_eq!(check.keys().collect::<Vec<_>>(), [("K", Status::Passed)]);
-    // The run is the same, and the manifest names one file more.
+    // Recording the history does not change the run, and the manifest lists one more file.
     let manifest = folder.json("out/manifest.json");
     assert_eq!(folder.json("plain/manifest.json")["digests"], manifest["digests"]);
     let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(GOLDEN_HISTORY.as_bytes()));
@@ -182,22 +182,25 @@ fn results_do_not_depend_on_the_number_of_jobs() {
     let folder = folder(&[("load.json", LOAD)]);
     folder.ok("run load.json -j 1 -o one");
     folder.ok("run load.json -j 3 -o three");
-    let one = folder.files("one");
-    assert_eq!(one, folder.files("three"));
-    let runs = text(&one["runs.csv"]);
+    let files = folder.files("one");
+    assert_eq!(files, folder.files("three"));
+    let runs = text(&files["runs.csv"]);
     assert!(runs.starts_with("setting,r,seed,digest,status,get.count,"), "{runs}");
     assert_eq!(runs.lines().count(), 7, "two settings and three seeds");
     let header: Vec<&str> = runs.lines().next().expect("a header").split(',').skip(5).collect();
     let order: Vec<String> = Metric::all().iter().map(Metric::column).collect();
-    let places: Vec<Option<usize>> =
+    let positions: Vec<Option<usize>> =
         header.iter().map(|column| order.iter().position(|known| known == column)).collect();
-    assert!(places.iter().all(Option::is_some) && places.is_sorted(), "columns stand as in the reference: {header:?}");
+    assert!(
+        positions.iter().all(Option::is_some) && positions.is_sorted(),
+        "columns stand as in the reference: {header:?}"
+    );
     let p9999 = header.iter().position(|column| *column == "get.latency.p9999_ms").expect("gets were answered");
     let rows = runs.lines().skip(1).map(|row| row.split(',').skip(5).collect::<Vec<_>>());
     for row in rows {
         assert_eq!((row.len(), row[p9999]), (header.len(), ""), "too few samples leave a cell empty");
     }
-    let summary = text(&one["summary.csv"]);
+    let summary = text(&files["summary.csv"]);
     assert!(summary.starts_with("setting,r,seeds,broken,get.count,get.count.low,get.count.high,"), "{summary}");
 }
 

@@ -1,4 +1,4 @@
-//! What `nines` advises, and the messages that point to it.
+//! Tests the advice that `nines` gives, and the messages of other commands that point to it.
 
 use crate::common::advice::invoke;
 

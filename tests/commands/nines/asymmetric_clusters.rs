@@ -1,4 +1,4 @@
-//! Clusters whose clients, regions or repairs are uneven.
+//! Tests `nines` on clusters with asymmetric clients, regions or repairs.
 
 use dynamo_sim::Bias;
 
@@ -26,7 +26,7 @@ fn availability_is_that_of_the_worst_affected_client_group() {
     assert_meets(only(&nines).writes_without_quorum(), 5e-3);
 }
 
-/// The cluster writes to all owners, and one group to one: 3λq².
+/// The cluster's write level is `all`, but one group writes at `one`: 3λq².
 #[test]
 fn the_chance_of_a_lost_write_is_that_of_the_client_group_with_the_weakest_write_level() {
     let clients = r#"[{ "name": "orders", "arrival": { "open": { "rate": "10/s" } } },
@@ -37,8 +37,8 @@ fn the_chance_of_a_lost_write_is_that_of_the_client_group_with_the_weakest_write
     assert_meets(only(&scenario(REGIONS, &set).nines().unwrap()).lost_write(), 6e-8);
 }
 
-/// Each of two racks is destroyed at the rate ν. Its 12 nodes are then replaced in turn, each in 10 h, and a disk that
-/// fails meanwhile comes after them. A range is without both owners from that failure until its turn, the ith, is over:
+/// Each of two racks is destroyed at rate ν. Its 12 nodes are then replaced in turn, taking 10 h each, and a disk that
+/// fails meanwhile queues behind them. A range has neither owner from that failure until its turn, the ith, ends:
 /// 2νλ × mean((10i h)²) / 2.
 #[test]
 #[ignore = "slow"]
@@ -51,24 +51,25 @@ fn estimated_unavailability_includes_a_failed_disk_queueing_behind_the_rebuild_o
                     "receiver_limit": "1MB/s" }
     }"#;
     let time = |set: &[(&str, &str)]| only(&scenario(text, set).nines().unwrap()).reads_without_quorum().unwrap().value;
-    let of_both = time(&[]) - time(&[("failures.rack", "null")]) - time(&[("failures.disk", "null")]);
+    let interaction = time(&[]) - time(&[("failures.rack", "null")]) - time(&[("failures.disk", "null")]);
     let turns = (1..=12).map(|turn| f64::from(turn) * 10.0 / 8_760.0);
     let exact = 2.0 * 0.001 * 0.1 * turns.map(|time| time * time / 2.0).sum::<f64>() / 12.0;
-    assert!((0.95..1.05).contains(&(of_both / exact)), "{of_both:e} for {exact:e}");
+    assert!((0.95..1.05).contains(&(interaction / exact)), "{interaction:e} for {exact:e}");
     let nines = scenario(text, &[("failures.rack.afr", "0.1")]).nines().unwrap();
     assert_eq!(only(&nines).read_outages().unwrap().bias, Some(Bias::MayBeLow));
 }
 
-/// Each of three nodes misses 5 MB a second, and gets its hints at 1 MiB a second. So after an hour away it stays behind for
-/// nearly five more, and a write at `one` has a single copy for 1 + 2 × 4.8 times as long as the outages overlap.
+/// Each of three nodes misses 5 MB/s while down and receives hints at 1 MiB/s, so after a one-hour outage it lags for
+/// nearly five more hours. A write at `one` then has a single copy for 1 + 2 × 4.8 times as long as the outages
+/// overlap.
 #[test]
 fn a_backlog_of_hints_makes_a_bound_on_lost_writes_inconclusive() {
     let text = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "10ms", "cluster": { "nodes": 3, "replication": { "w": "one" } },
       "clients": [ { "name": "uploads", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 }, "value_size": "100kB" } ],
       "failures": { "disk": { "afr": 0.02, "replaced_after": "1h" }, "machine": { "mtbf": "999h", "back_after": "1h" } } }"#;
-    let place = crate::common::folder(&[("busy.json", text)]);
+    let dir = crate::common::folder(&[("busy.json", text)]);
     // Without the backlog the chance is 3λq² = 6e-8.
     let sweep = "sweep busy.json --seeds 5 --require loss.write_chance<2e-7 --force";
-    place.exits(sweep, 3, &["cluster.hints.throttle"]);
-    place.ok(&format!("{sweep} --set clients.uploads.value_size=1kB"));
+    dir.exits(sweep, 3, &["cluster.hints.throttle"]);
+    dir.ok(&format!("{sweep} --set clients.uploads.value_size=1kB"));
 }

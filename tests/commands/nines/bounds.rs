@@ -1,8 +1,8 @@
-//! Nines as bounds of `choose` and `sweep`.
+//! Tests bounds on `nines` metrics in `choose` and `sweep`.
 
 use crate::common::folder;
 
-/// With u = 1/8,760, a year has a loss with the chance 0.95 at N = 1, 6u = 6.8e-4 at N = 2, and 3u² = 3.9e-8 at N = 3.
+/// With u = 1/8,760, the annual loss probability is 0.95 at N = 1, 6u = 6.8e-4 at N = 2, and 3u² = 3.9e-8 at N = 3.
 const COPIES: &str = r#"{
   "version": 1, "duration": "1s",
   "cluster": { "nodes": 3, "ring": { "equal_partitions": { "per_node": 1 } }, "replication": { "r": 1, "w": 1 } },
@@ -14,50 +14,45 @@ const COPIES: &str = r#"{
 #[test]
 #[ignore = "slow"]
 fn choose_picks_the_fewest_replicas_that_meet_a_bound_on_the_chance_of_data_loss() {
-    let place = folder(&[("copies.json", COPIES)]);
+    let dir = folder(&[("copies.json", COPIES)]);
     for (bound, best) in [("lost.writes=0", 0), ("loss.chance<0.1%", 1), ("loss.chance<1e-6", 2)] {
-        place.ok(&format!(
-            "choose copies.json --require {bound} --require get.latency.p50<1s --budget 5 -o out --force"
-        ));
-        assert_eq!(place.json("out/summary.json")["answer"]["best"][0], best, "{bound}");
+        dir.ok(&format!("choose copies.json --require {bound} --require get.latency.p50<1s --budget 5 -o out --force"));
+        assert_eq!(dir.json("out/summary.json")["answer"]["best"][0], best, "{bound}");
     }
-    let chosen = &place.json("out/summary.json")["answer"]["settings"][0]["bounds"][0];
+    let chosen = &dir.json("out/summary.json")["answer"]["settings"][0]["bounds"][0];
     assert!((chosen["value"].as_f64().unwrap() / 3.908e-8 - 1.0).abs() < 0.03, "{chosen}");
 }
 
 #[test]
 fn a_tiny_chance_of_data_loss_is_not_rounded_to_zero_when_checking_a_bound() {
-    let place = folder(&[("copies.json", COPIES)]);
+    let dir = folder(&[("copies.json", COPIES)]);
     // 3u² = 3.9e-14
     let rare = "copies.json --set sweep=null --set failures.disk.mtbf=876000h --force";
-    place.exits(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
-    place.exits(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
-    place.ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
+    dir.exits(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-14"), 1, &["1e-14", "e-14"]);
+    dir.exits(&format!("choose {rare} --require loss.chance=0"), 1, &["No setting meets"]);
+    dir.ok(&format!("sweep {rare} --seeds 2 --require loss.chance<=1e-13"));
 }
 
-/// A copy of 360 GB from two sources takes an hour and nothing else does, so the sum of 6.8e-4 may be too low.
+/// Copying 360 GB from two sources takes an hour, which is nearly the whole repair, so the estimate of 6.8e-4 may be
+/// too low.
 #[test]
 fn a_loss_estimate_that_may_be_too_low_meets_only_a_bound_with_a_wide_margin() {
-    let place = folder(&[("copies.json", COPIES)]);
+    let dir = folder(&[("copies.json", COPIES)]);
     let slow = "copies.json --set sweep.axes.0.values=[2] --set failures.disk.replaced_after=1s --set failures.data=540GB \
                 --set cluster.transfer.throttle=50MB/s --force";
     for command in ["choose", "sweep"] {
-        place.exits(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
-        place.ok(&format!("{command} {slow} --require loss.chance<3e-3"));
+        dir.exits(&format!("{command} {slow} --require loss.chance<1e-3"), 3, &["may be too low"]);
+        dir.ok(&format!("{command} {slow} --require loss.chance<3e-3"));
     }
 }
 
 #[test]
 fn a_bound_on_data_loss_needs_disk_failures_and_is_skipped_by_check() {
-    let place = folder(&[("copies.json", COPIES)]);
+    let dir = folder(&[("copies.json", COPIES)]);
     let machines = r#"failures={"machine":{"afr":1,"back_after":"1h"}}"#;
     for set in ["failures=null", machines] {
-        place.refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
+        dir.refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
     }
     let expect = r#"expect=[{"metric":"loss.chance","below":1e-6}]"#;
-    place.exits(
-        &format!("check copies.json --seeds 2 --set {expect}"),
-        3,
-        &["not judged, since no seed decides nines"],
-    );
+    dir.exits(&format!("check copies.json --seeds 2 --set {expect}"), 3, &["not judged, since no seed decides nines"]);
 }

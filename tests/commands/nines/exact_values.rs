@@ -1,4 +1,4 @@
-//! `nines` beside exact values and published ones. These cases also make `results/reference/nines.md`.
+//! Compares `nines` with exact and published values. These cases also generate `results/reference/nines.md`.
 
 use std::fmt::Write;
 
@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{assert_golden, read};
 
-/// A scenario, and for some numbers of `nines.json` their known values.
+/// A scenario and the expected values of some metrics in its `nines.json`.
 struct Case {
     about: &'static str,
     scenario: Scenario,
@@ -17,7 +17,7 @@ struct Case {
     known: &'static [(&'static str, f64)],
 }
 
-/// A line of the page.
+/// An estimate and its expected value: one row of the reference page.
 struct Line {
     about: &'static str,
     number: &'static str,
@@ -38,12 +38,13 @@ fn in_order(nodes: u32) -> Json {
     json!({ "owners": (1..=nodes).map(|node| format!("n{node}")).collect::<Vec<_>>() })
 }
 
-/// Each follows from the mean waits by arithmetic, or by enumerating all states of the nodes and racks.
+/// Returns cases whose values follow arithmetically from the mean waits, or from enumerating all node and rack states.
 fn exact() -> Vec<Case> {
     let case = |about, scenario, tolerance, known| Case { about, scenario, tolerance, known };
     let racks = json!({ "machine": { "mtbf": "3139h", "back_after": "15min" }, "rack": { "mtbf": "89352h", "back_after": "1h" } });
-    let neighbours: Json =
-        (0..12).map(|at| json!({ "name": format!("n{}", at + 1), "rack": format!("r{}", at / 4 + 1) })).collect();
+    let neighbours: Json = (0..12)
+        .map(|index| json!({ "name": format!("n{}", index + 1), "rack": format!("r{}", index / 4 + 1) }))
+        .collect();
     let neighbours = json!({ "nodes": neighbours, "ring": in_order(12), "placement": { "spread": "nodes" } });
     let burst = json!({ "burst": { "afr": 1, "share": 0.01, "replaced_after": "1h" } });
     vec![
@@ -92,7 +93,7 @@ fn exact() -> Vec<Case> {
     ]
 }
 
-/// Lynch and Snyder 2018: 96 nodes in three racks, each with 307,200 MB that it receives at 125 MB/s, or in 2,457 s.
+/// Lynch and Snyder 2018: 96 nodes in three racks. Each holds 307,200 MB, which it receives at 125 MB/s in 2,457 s.
 fn of_lynch_and_snyder() -> Vec<Case> {
     let cluster = |tokens: u32| json!({ "nodes": 96, "racks": 3, "ring": { "random_tokens": { "per_node": tokens } } });
     let at_limit =
@@ -114,7 +115,7 @@ fn of_lynch_and_snyder() -> Vec<Case> {
     ]
 }
 
-/// Cidon et al. 2013: 50 of 5,000 nodes die, and so each set of three with the chance C(50, 3) / C(5,000, 3).
+/// Cidon et al. 2013: 50 of 5,000 nodes fail, so each set of three fails with probability C(50, 3) / C(5,000, 3).
 fn of_cidon(about: &'static str, copysets: f64, known: f64, tolerance: f64) -> Line {
     let ours = -math::exp_m1(ln_survival_probability(copysets, 50.0 * 49.0 * 48.0 / (5_000.0 * 4_999.0 * 4_998.0)));
     Line { about, number: "loss in a power outage", known, ours, tolerance }
@@ -127,7 +128,7 @@ fn number(nines: &Nines, name: &str) -> f64 {
 }
 
 fn lines(cases: Vec<Case>) -> Vec<Line> {
-    let of_case = |Case { about, scenario, tolerance, known }| {
+    let compare_case = |Case { about, scenario, tolerance, known }| {
         let nines = scenario.nines().unwrap();
         known.iter().map(move |&(name, known)| Line {
             about,
@@ -137,15 +138,15 @@ fn lines(cases: Vec<Case>) -> Vec<Line> {
             tolerance,
         })
     };
-    cases.into_iter().flat_map(of_case).collect()
+    cases.into_iter().flat_map(compare_case).collect()
 }
 
 fn published() -> Vec<Line> {
-    // The paper cuts 0.157 % to 0.15 %.
-    let mut all = vec![of_cidon("Cidon et al., 1,666 copysets", 1_666.0, 0.0015, 0.05)];
-    all.push(of_cidon("Cidon et al., 8,333 copysets", 8_333.0, 0.0078, 0.01));
-    all.extend(lines(of_lynch_and_snyder()));
-    all
+    // The paper truncates 0.157 % to 0.15 %.
+    let mut comparisons = vec![of_cidon("Cidon et al., 1,666 copysets", 1_666.0, 0.0015, 0.05)];
+    comparisons.push(of_cidon("Cidon et al., 8,333 copysets", 8_333.0, 0.0078, 0.01));
+    comparisons.extend(lines(of_lynch_and_snyder()));
+    comparisons
 }
 
 fn assert_near(lines: &[Line]) {
@@ -162,7 +163,7 @@ fn estimates_match_the_exact_values() {
     assert!((360.0..365.0).contains(&minutes), "{minutes}");
 }
 
-/// A terabyte takes 10,000 s after the wait of 21,600 s. Round trips that kept their length in a pilot would double that.
+/// A terabyte takes 10,000 s after a wait of 21,600 s. Unscaled round trips in the pilot run would double that.
 #[test]
 #[ignore = "slow"]
 fn network_delays_do_not_inflate_the_repair_time_of_large_data() {
@@ -206,8 +207,8 @@ fn reference_page_matches_the_estimates() {
         assert_near(&lines);
         write!(page, "\n## Beside {kind} values\n\n| case | number | {kind} | ours | ratio |\n|---|---|---|---|---|\n")
             .unwrap();
-        for (at, Line { about, number, known, ours, .. }) in lines.iter().enumerate() {
-            let about = if at > 0 && lines[at - 1].about == *about { "" } else { about };
+        for (index, Line { about, number, known, ours, .. }) in lines.iter().enumerate() {
+            let about = if index > 0 && lines[index - 1].about == *about { "" } else { about };
             writeln!(page, "| {about} | {number} | {known:e} | {ours:.3e} | {:.2} |", ours / known).unwrap();
         }
         page += if kind == "published" { SOURCES } else { "" };

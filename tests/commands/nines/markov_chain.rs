@@ -1,14 +1,15 @@
-//! An exact Markov chain of the owners of one range and of the writes that they hold.
+//! An exact Markov chain of one range's owners and the writes that they hold, used as an oracle for `nines`.
 //!
-//! Clients write whenever the running owners meet the level. A running owner gets a write from another at once, unless one
-//! of its holders has lost its disk, and with that perhaps the hints. Then it gets it when the next disk is replaced.
+//! Clients write whenever the running owners meet the write level. A running owner receives a write from another at
+//! once, unless one of the write's holders has lost its disk, and possibly the hints with it. In that case it receives
+//! the write when the next disk is replaced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A failure that comes and ends at constant rates, independently of all others.
+/// A component that fails and recovers at constant rates, independently of all others.
 #[derive(Clone, Copy)]
 pub struct Part {
-    /// The owners that it takes down, as bits.
+    /// Bitmask of the owners that its failure takes down.
     pub owners: u32,
     pub up_for: f64,
     pub down_for: f64,
@@ -17,19 +18,20 @@ pub struct Part {
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct State {
-    /// The parts that are down, as bits.
+    /// Bitmask of the components that are down.
     down: u32,
-    /// The holders of each kind of write, and whether it has lost its hints.
+    /// For each class of writes, the bitmask of its holders and whether its hints are lost.
     writes: BTreeSet<(u32, bool)>,
 }
 
-/// The state after a part has failed or returned, and whether a write is lost by that.
-fn turn(parts: &[Part], state: &State, at: usize, is_met: &dyn Fn(u32) -> bool) -> (State, bool) {
-    let (part, down) = (parts[at], state.down ^ 1 << at);
+/// Returns the state after component `toggled` fails or recovers, and whether that loses a write.
+fn turn(parts: &[Part], state: &State, toggled: usize, is_met: &dyn Fn(u32) -> bool) -> (State, bool) {
+    let (part, down) = (parts[toggled], state.down ^ 1 << toggled);
     let all = parts.iter().fold(0, |all, part| all | part.owners);
-    let running = (0..parts.len()).filter(|at| down >> at & 1 == 1).fold(all, |up, at| up & !parts[at].owners);
+    let running =
+        (0..parts.len()).filter(|index| down >> index & 1 == 1).fold(all, |up, index| up & !parts[index].owners);
     let next = |&(holders, is_unhinted): &(u32, bool)| {
-        let (holders, is_unhinted) = match (part.destroys, down >> at & 1 == 1) {
+        let (holders, is_unhinted) = match (part.destroys, down >> toggled & 1 == 1) {
             (true, true) => (holders & !part.owners, is_unhinted || holders & part.owners != 0),
             (true, false) => (holders, false),
             (false, _) => (holders, is_unhinted),
@@ -43,19 +45,19 @@ fn turn(parts: &[Part], state: &State, at: usize, is_met: &dyn Fn(u32) -> bool) 
     (State { down, writes }, is_lost)
 }
 
-/// How often a write is lost in a unit of time. `is_met` says whether some owners are enough for a write.
+/// Returns the rate of write losses per unit of time. `is_met` tells whether a set of owners meets the write level.
 pub fn losses(parts: &[Part], is_met: &dyn Fn(u32) -> bool) -> f64 {
     let all = parts.iter().fold(0, |all, part| all | part.owners);
     let mut states = vec![State { down: 0, writes: BTreeSet::from([(all, false)]) }];
-    let mut numbers = BTreeMap::from([(states[0].clone(), 0)]);
-    // By state: where it is entered from and at which rate; the rates at which it is left, and left with a loss.
+    let mut state_ids = BTreeMap::from([(states[0].clone(), 0)]);
+    // Per state: the incoming (source, rate) pairs, and the total exit rate with the part of it that loses a write.
     let (mut inflows, mut outflows) = (vec![Vec::new()], Vec::new());
     while outflows.len() < states.len() {
         let (from, mut rates) = (outflows.len(), (0.0, 0.0));
-        for (at, part) in parts.iter().enumerate() {
-            let rate = 1.0 / if states[from].down >> at & 1 == 1 { part.down_for } else { part.up_for };
-            let (next, is_lost) = turn(parts, &states[from], at, is_met);
-            let to = *numbers.entry(next.clone()).or_insert_with(|| {
+        for (index, part) in parts.iter().enumerate() {
+            let rate = 1.0 / if states[from].down >> index & 1 == 1 { part.down_for } else { part.up_for };
+            let (next, is_lost) = turn(parts, &states[from], index, is_met);
+            let to = *state_ids.entry(next.clone()).or_insert_with(|| {
                 states.push(next);
                 inflows.push(Vec::new());
                 states.len() - 1
@@ -65,7 +67,7 @@ pub fn losses(parts: &[Part], is_met: &dyn Fn(u32) -> bool) -> f64 {
         }
         outflows.push(rates);
     }
-    // Gauss and Seidel, with the weight 1 for the healthy state. Each round takes in paths with more failures.
+    // Gauss-Seidel iteration, with the healthy state's weight fixed at 1. Each round adds paths with more failures.
     let mut weights = vec![0.0; states.len()];
     weights[0] = 1.0;
     for _ in 0..12 {

@@ -1,7 +1,8 @@
-//! Failure rates in plain runs, and `nines` against exact values and against those runs.
+//! Tests failure rates in ordinary runs, and compares `nines` with exact values and with those runs.
 //!
-//! With a rate λ, a repair time D and u = λD, a node loses data when the other owners of one of its ranges are down: the
-//! losses in a year are nodes × λ × 2u on a ring with N = 2, and nodes × λ × 3u² with N = 3, or 3λu² on three nodes.
+//! Let λ be the failure rate, D the repair time and u = λD. A disk failure loses data when the other owners of one of
+//! its ranges are down. Annual losses are nodes × λ × 2u on a ring with N = 2, and nodes × λ × 3u² with N = 3, or 3λu²
+//! on three nodes.
 
 mod advice;
 mod asymmetric_clusters;
@@ -18,14 +19,14 @@ use dynamo_sim::{Bias, Nines, NinesSetting, Risk, Scenario, Status};
 
 use crate::common::{assert_line, assert_same_files, config, folder};
 
-/// Disks that fail once a year and are back after an hour, on a ring with one range a node.
+/// Disks fail once a year and are replaced after an hour, on a ring with one range per node.
 const RING: &str = r#"{
   "version": 1,
   "cluster": { "nodes": 3, "ring": { "equal_partitions": { "per_node": 1 } }, "replication": { "n": 2, "r": 1, "w": 1 } },
   "failures": { "disk": { "mtbf": "8760h", "replaced_after": "1h", "repair": "anti_entropy" } }
 }"#;
 
-/// Failures so frequent that plain runs see losses. `data` is what the 100 keys weigh in a transfer.
+/// Failures frequent enough for ordinary runs to lose data. `data` is the transfer size of the 100 keys.
 const FREQUENT: &str = r#"{
   "version": 1, "duration": "15min",
   "cluster": { "nodes": 4, "ring": { "equal_partitions": { "per_node": 1, "assignment": "striped" } },
@@ -47,7 +48,7 @@ fn only(nines: &Nines) -> NinesSetting<'_> {
     setting
 }
 
-/// A sum without a check has no interval.
+/// Asserts that `risk` is within 3 % of `exact` and has no interval, as for an estimate not checked by simulation.
 #[track_caller]
 fn assert_meets(risk: Option<Risk>, exact: f64) {
     let risk = risk.expect("it is known");
@@ -79,12 +80,12 @@ fn rings_with_random_replacement_times_match_the_exact_values() {
         assert_meets(only(&nines).lost_share(), if n == 2 { 2.283e-4 } else { 3.908e-8 });
         let reads = only(&nines).reads_without_quorum();
         assert_meets(reads, if n == 2 { 1.303e-8 } else { 3.908e-8 });
-        // With R = 1 only a loss takes the quorum, and then the replacements wait for each other.
+        // With R = 1 only data loss breaks the quorum, and then the replacements wait for each other.
         assert_eq!(reads.unwrap().bias, (n == 2).then_some(Bias::MayBeLow));
     }
 }
 
-/// A range of 180 GB takes half an hour. Some of it is at risk for all of that time, and on average half of it.
+/// A 180 GB range takes half an hour to transfer. Some of it is at risk throughout, and half of it on average.
 #[test]
 fn a_replacement_takes_the_time_of_the_real_data_at_the_throttle_or_the_receivers_limit() {
     let failures = r#"{ "disk": { "mtbf": "8760h", "replaced_after": "30min" } }"#;
@@ -108,11 +109,17 @@ fn simulated_failure_episodes_confirm_the_loss_estimate() {
     let late = r#"{ "mixture": [{ "weight": 0.9998, "of": "30min" }, { "weight": 0.0002, "of": "2500.5h" }] }"#;
     let late = scenario(RING, &[("cluster.nodes", "9"), ("failures.disk.replaced_after", late)]);
     let (nines, exact) = (late.precision(0.1).nines().unwrap(), 2.054e-3);
-    let (setting, (seen, _)) = (only(&nines), only(&nines).simulated_losses().unwrap());
-    // One and a half times the interval are three standard errors.
-    assert!(seen.precision() <= 0.1 && (seen.value - exact).abs() <= 0.75 * (seen.high - seen.low), "{seen:?}");
-    let sum = setting.any_loss().unwrap();
-    assert!((sum.value / exact - 1.0).abs() < 0.03 && sum.low <= seen.low && sum.high >= seen.high, "{sum:?}");
+    let (setting, (simulated, _)) = (only(&nines), only(&nines).simulated_losses().unwrap());
+    // 1.5 half-widths of the interval are three standard errors.
+    assert!(
+        simulated.precision() <= 0.1 && (simulated.value - exact).abs() <= 0.75 * (simulated.high - simulated.low),
+        "{simulated:?}"
+    );
+    let estimate = setting.any_loss().unwrap();
+    assert!(
+        (estimate.value / exact - 1.0).abs() < 0.03 && estimate.low <= simulated.low && estimate.high >= simulated.high,
+        "{estimate:?}"
+    );
     assert!(setting.episodes() >= 64);
 }
 
@@ -126,12 +133,12 @@ fn machines_that_fail_cost_availability_and_no_data() {
     assert_meets(setting.reads_without_quorum(), 1e-6);
     assert_meets(setting.writes_without_quorum(), 2e-3);
     assert!(setting.notes().iter().any(|note| note.contains("has no effect")), "{:?}", setting.notes());
-    // The one rack is away for 1/87,600 of the time: log10(1 + 11.4) nines.
+    // The only rack is down for 1/87,600 of the time, which costs log10(1 + 11.4) nines.
     assert!(setting.notes().last().unwrap().contains("would cost 1.1 nines of availability"), "{:?}", setting.notes());
 }
 
-/// Two regions have a copy each. A region is away for u = 1/1000 of the time, and is destroyed at the rate λ = 0.01 for
-/// ten days, which lose the data at the rate 2λ × λ × 10/365.
+/// Two regions have one replica each. A region is down for u = 1/1000 of the time, and is destroyed at rate λ = 0.01
+/// for ten days, so data is lost at rate 2λ × λ × 10/365.
 #[test]
 fn region_outages_and_region_losses_match_the_exact_values() {
     let failures =
@@ -151,22 +158,22 @@ fn region_outages_and_region_losses_match_the_exact_values() {
 /// Bursts that hit p = 1/10,000 of the nodes for 1/8,760 of the time matter only because machines are down for u = 1/100.
 #[test]
 fn correlated_failures_combine_with_down_nodes_and_a_large_one_counts_once() {
-    let sum = |failures: &str| scenario(RING, &[("failures", failures)]).nines().unwrap();
+    let estimate = |failures: &str| scenario(RING, &[("failures", failures)]).nines().unwrap();
     let machine = r#""machine": { "mtbf": "9900h", "back_after": "100h" }"#;
     let burst = r#""burst": { "afr": 1, "share": 0.0001, "back_after": "1h" }"#;
     let [without, with] =
-        [format!("{{ {machine} }}"), format!("{{ {machine}, {burst} }}")].map(|failures| sum(&failures));
-    let more = only(&with).read_outages().unwrap().value - only(&without).read_outages().unwrap().value;
-    assert!((more / (3.0 * 2.0 * 1e-4 * 1e-2) - 1.0).abs() < 0.03, "{more}");
+        [format!("{{ {machine} }}"), format!("{{ {machine}, {burst} }}")].map(|failures| estimate(&failures));
+    let extra_outages = only(&with).read_outages().unwrap().value - only(&without).read_outages().unwrap().value;
+    assert!((extra_outages / (3.0 * 2.0 * 1e-4 * 1e-2) - 1.0).abs() < 0.03, "{extra_outages}");
 
-    let half = sum(r#"{ "burst": { "afr": 1, "share": 0.5, "back_after": "1h" } }"#);
+    let half = estimate(r#"{ "burst": { "afr": 1, "share": 0.5, "back_after": "1h" } }"#);
     assert_meets(only(&half).reads_without_quorum(), 0.25 / 8_760.0);
     // Two or three of three nodes are hit in half of the bursts.
     let outages = only(&half).read_outages().unwrap();
     assert!(outages.bias == Some(Bias::UpperBound) && (0.5..0.6).contains(&outages.value), "{outages:?}");
 }
 
-/// Each of two regions has three nodes with a copy each, and a machine is down for u = 1/1000 of the time.
+/// Each of two regions has three nodes with one replica each, and a machine is down for u = 1/1000 of the time.
 #[test]
 fn local_and_each_quorum_availability_is_computed_per_region() {
     let text = r#"{
@@ -195,9 +202,9 @@ fn local_and_each_quorum_availability_is_computed_per_region() {
 fn estimated_loss_rate_and_unavailability_match_direct_simulation_with_frequent_disk_failures() {
     const RUNS: f64 = 400.0;
     let nines = scenario(FREQUENT, &[]).nines().unwrap();
-    let place = folder(&[("frequent.json", FREQUENT)]);
-    place.ok(&format!("sweep frequent.json --seeds {RUNS} -o out"));
-    let runs = place.table("out/runs.csv");
+    let dir = folder(&[("frequent.json", FREQUENT)]);
+    dir.ok(&format!("sweep frequent.json --seeds {RUNS} -o out"));
+    let runs = dir.table("out/runs.csv");
     let column = |name: &str| runs.iter().map(|row| row[name].parse().unwrap()).collect::<Vec<f64>>();
     let with_loss = column("lost.initial_values").iter().filter(|lost| **lost > 0.0).count() as f64 / RUNS;
     let losses_per_year = -dynamo_sim::kernel::math::ln_1p(-with_loss) * 4.0 * 8_760.0;
@@ -219,10 +226,10 @@ fn estimated_unavailability_matches_direct_simulation_with_rack_and_correlated_f
         ("duration", "10h"),
         ("cluster.membership.gossip_every", "1min"),
     ];
-    let sum = only(&scenario(FREQUENT, &set).nines().unwrap()).reads_without_quorum().unwrap().value;
+    let estimate = only(&scenario(FREQUENT, &set).nines().unwrap()).reads_without_quorum().unwrap().value;
     let sweep = scenario(FREQUENT, &set).seeds(1..=8).sweep().unwrap();
     let failed = 1.0 - sweep.settings()[0].metric("get.success").unwrap();
-    assert!((0.85..1.2).contains(&(sum / failed)), "{sum} {failed}");
+    assert!((0.85..1.2).contains(&(estimate / failed)), "{estimate} {failed}");
 }
 
 #[test]
@@ -240,45 +247,45 @@ fn more_tokens_lose_less_data_more_often() {
 #[test]
 #[ignore = "slow"]
 fn output_is_the_same_with_any_jobs_and_the_written_loss_scenario_loses_a_write() {
-    let place = folder(&[("ring.json", RING)]);
+    let dir = folder(&[("ring.json", RING)]);
     let axis = r#"--set sweep.axes=[{"name":"nodes","path":"cluster.nodes","values":[3,5]}] --budget 200"#;
-    let text = place.ok(&format!("nines ring.json {axis} -j 1 -o one"));
-    assert_eq!(text.replace("in one", "in three"), place.ok(&format!("nines ring.json {axis} -j 3 -o three")));
-    assert_same_files(&place.files("one"), &place.files("three"));
-    assert!(place.read("one/nines-against-nodes.svg").contains("Nines against nodes"));
-    assert_eq!(place.json("one/nines.json")["settings"][1]["likeliest_loss"], "loss-1.json");
-    place.exits("run one/loss-1.json -o lost", 1, &[]);
-    assert_eq!(place.json("lost/summary.json")["metrics"]["lost.writes"], 1);
-    assert!(place.ok("trace one/loss-1.json --format mermaid").contains("LOST"));
+    let text = dir.ok(&format!("nines ring.json {axis} -j 1 -o one"));
+    assert_eq!(text.replace("in one", "in three"), dir.ok(&format!("nines ring.json {axis} -j 3 -o three")));
+    assert_same_files(&dir.files("one"), &dir.files("three"));
+    assert!(dir.read("one/nines-against-nodes.svg").contains("Nines against nodes"));
+    assert_eq!(dir.json("one/nines.json")["settings"][1]["likeliest_loss"], "loss-1.json");
+    dir.exits("run one/loss-1.json -o lost", 1, &[]);
+    assert_eq!(dir.json("lost/summary.json")["metrics"]["lost.writes"], 1);
+    assert!(dir.ok("trace one/loss-1.json --format mermaid").contains("LOST"));
 
-    place.refused("nines ring.json -o one", 4, "--force");
-    place.ok("nines ring.json -o one --force");
-    assert!(place.join("one/loss-0.json").exists() && !place.join("one/loss-1.json").exists());
+    dir.refused("nines ring.json -o one", 4, "--force");
+    dir.ok("nines ring.json -o one --force");
+    assert!(dir.join("one/loss-0.json").exists() && !dir.join("one/loss-1.json").exists());
 }
 
 #[test]
 fn an_unreliable_estimate_is_inconclusive_and_has_no_number() {
-    let place = folder(&[("ring.json", RING)]);
-    for (options, says) in [
+    let dir = folder(&[("ring.json", RING)]);
+    for (options, message) in [
         ("--set cluster.anti_entropy=off", "single failure"),
         ("--set failures.disk.repair=replace --set failures.disk.mtbf=1s", "fail faster"),
     ] {
-        let said = place.exits(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", says]);
-        assert!(!said.contains("e-"), "{said}");
-        let setting = &place.json("out/nines.json")["settings"][0];
+        let output = dir.exits(&format!("nines ring.json -o out --force {options}"), 3, &["inconclusive", message]);
+        assert!(!output.contains("e-"), "{output}");
+        let setting = &dir.json("out/nines.json")["settings"][0];
         for metric in ["loss.chance", "loss.share", "get.no_quorum", "put.no_quorum", "loss.per_year", "loss.size"] {
             assert!(setting.get(metric).unwrap().is_null(), "{options}: {setting}");
         }
     }
-    assert_line(&place.screen("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
-    let setting = &place.json("out/nines.json")["settings"][0];
+    assert_line(&dir.screen("nines ring.json -o out --force --budget 30", 3), &["effective sample size", "50"]);
+    let setting = &dir.json("out/nines.json")["settings"][0];
     assert!(setting["loss.chance"].is_object() && setting["check"]["loss.chance"]["episodes"].is_null(), "{setting}");
 }
 
 #[test]
 fn what_cannot_be_estimated_is_refused_before_anything_is_written() {
-    let place = folder(&[("ring.json", RING)]);
-    for (arguments, says) in [
+    let dir = folder(&[("ring.json", RING)]);
+    for (arguments, message) in [
         ("smallest", "needs failure rates"),
         ("ring.json --precision 0", "precision"),
         ("ring.json --budget 0", "budget"),
@@ -291,9 +298,9 @@ fn what_cannot_be_estimated_is_refused_before_anything_is_written() {
         ("ring.json --set failures.disk.mtbf=0s", "failures.disk.mtbf"),
         (r#"ring.json --set failures.disk.replaced_after={"pareto":{"scale":"1h","shape":1}}"#, "finite mean"),
     ] {
-        place.refused(&format!("nines {arguments}"), 2, says);
+        dir.refused(&format!("nines {arguments}"), 2, message);
     }
-    assert!(!place.join("results").exists());
+    assert!(!dir.join("results").exists());
 }
 
 #[test]
@@ -303,9 +310,9 @@ fn each_node_fails_at_its_own_rate_and_failures_overlap() {
     let config = config(RING, &[("failures", failures), ("cluster.nodes", "200"), ("duration", "1460d")], 1);
     let (mut counts, mut starts) = ([0.0; 2], Vec::new());
     for step in &config.steps {
-        let (When::At(at), Action::Fault(Fault::Crash { disk, .. })) = (&step.when, &step.action) else { panic!() };
+        let (When::At(time), Action::Fault(Fault::Crash { disk, .. })) = (&step.when, &step.action) else { panic!() };
         counts[usize::from(*disk == DiskFate::Kept)] += 1.0;
-        starts.push(at.as_ms() / 86_400e3);
+        starts.push(time.as_ms() / 86_400e3);
     }
     assert!((340.0..450.0).contains(&counts[0]) && (3_750.0..4_130.0).contains(&counts[1]), "{counts:?}");
     assert!(starts.windows(5).any(|five| five[4] - five[0] < 1.0), "five nodes are down together");

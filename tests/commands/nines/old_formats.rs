@@ -1,4 +1,4 @@
-//! Programs that read the files of an earlier `nines` find all they need in today's.
+//! Tests that `nines` still writes everything that readers of its earlier output formats need.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,10 +7,10 @@ use serde_json::Value as Json;
 
 use crate::common::{copy, folder, read, read_json, run, status, text};
 
-/// The path of every key.
+/// Returns the path of every key in `json`.
 fn keys(json: &Json, path: &str) -> BTreeSet<String> {
     match json {
-        Json::Object(fields) => fields.iter().flat_map(|(key, own)| keys(own, &format!("{path}.{key}"))).collect(),
+        Json::Object(fields) => fields.iter().flat_map(|(key, value)| keys(value, &format!("{path}.{key}"))).collect(),
         Json::Array(items) => items.iter().flat_map(|item| keys(item, path)).collect(),
         _ => BTreeSet::new(),
     }
@@ -19,7 +19,7 @@ fn keys(json: &Json, path: &str) -> BTreeSet<String> {
     .collect()
 }
 
-/// The keys of the JSON, and the header and metrics of the CSV.
+/// Returns the key paths of `nines.json`, and the header and metric names of `nines.csv`.
 fn names(results: &Path) -> BTreeSet<String> {
     let table = read(results.join("nines.csv"));
     let metrics = table.lines().skip(1).filter_map(|line| line.split(',').nth(1));
@@ -34,7 +34,7 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
     let scenario = released.join("c970450/failing.json");
     let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
     assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));
-    let today = names(&directory.path().join("today"));
+    let current = names(&directory.path().join("today"));
     for sample in [
         "c970450/nines",
         "nines-2",
@@ -50,11 +50,11 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
     ] {
         let earlier = names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
-        assert_eq!(earlier.difference(&today).collect::<Vec<_>>(), [""; 0], "{sample}");
-        // Nines of the same scenario are known by their summary, and replaced.
+        assert_eq!(earlier.difference(&current).collect::<Vec<_>>(), [""; 0], "{sample}");
+        // Old output for the same scenario is recognised by its summary and overwritten.
         copy(&released.join(sample), &directory.join("earlier"));
-        let own = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());
-        directory.ok(&format!("nines {} -o earlier", own.as_ref().unwrap_or(&scenario).display()));
+        let sample_scenario = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());
+        directory.ok(&format!("nines {} -o earlier", sample_scenario.as_ref().unwrap_or(&scenario).display()));
         assert_eq!(directory.json("earlier/nines.json")["format"], 3);
     }
 }

@@ -1,4 +1,4 @@
-//! The times that `nines` assumes are those of plain runs.
+//! Tests that the repair times assumed by `nines` match those of ordinary runs.
 
 use serde_json::{Value as Json, json};
 
@@ -6,25 +6,25 @@ use crate::common::folder;
 
 const STORES: [Option<&str>; 4] = [None, Some("cassandra-4.1"), Some("scylladb-6"), Some("riak-3")];
 
-/// The mean of a time in plain runs, in seconds.
+/// Returns the mean of a time column over ordinary runs, in seconds.
 fn mean_time(column: &str, mut file: Json, seeds: u32) -> f64 {
     file["settle"] = "20h".into();
     file["measure"] = json!({ "until_settled": true });
-    let place = folder(&[("x.json", &file.to_string())]);
-    place.ok(&format!("sweep x.json --seeds {seeds} -o out"));
-    let runs = place.table("out/runs.csv");
+    let dir = folder(&[("x.json", &file.to_string())]);
+    dir.ok(&format!("sweep x.json --seeds {seeds} -o out"));
+    let runs = dir.table("out/runs.csv");
     runs.iter().map(|run| run[column].parse::<f64>().unwrap()).sum::<f64>() / f64::from(seeds) / 1e3
 }
 
 fn nines(mut file: Json, failures: Json) -> Json {
     file["failures"] = failures;
-    let place = folder(&[("x.json", &file.to_string())]);
-    serde_json::from_str::<Json>(&place.ok("nines x.json --format json")).unwrap()["settings"][0].take()
+    let dir = folder(&[("x.json", &file.to_string())]);
+    serde_json::from_str::<Json>(&dir.ok("nines x.json --format json")).unwrap()["settings"][0].take()
 }
 
-/// Each case has its name, the time of `nines` and that of the runs.
+/// Asserts agreement within 25 % for each `(name, time assumed by nines, simulated time)`.
 fn assert_agree(cases: &[(String, f64, f64)]) {
-    assert!(cases.iter().all(|(_, ours, runs)| (ours / runs - 1.0).abs() < 0.25), "{cases:#.1?}");
+    assert!(cases.iter().all(|(_, assumed, runs)| (assumed / runs - 1.0).abs() < 0.25), "{cases:#.1?}");
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn a_lost_disk_is_refilled_as_fast_as_in_plain_runs() {
                 column = "recovery.time_ms";
             }
             let disk = json!({ "disk": { "afr": 0.02, "replaced_after": "24h", "repair": repair } });
-            let ours = nines(file.clone(), disk)["repair.time_ms"].as_f64().unwrap() / 1e3 - 86_400.0;
+            let assumed = nines(file.clone(), disk)["repair.time_ms"].as_f64().unwrap() / 1e3 - 86_400.0;
 
             file["cluster"]["data"] = Json::Null;
             file["clients"] =
@@ -58,13 +58,14 @@ fn a_lost_disk_is_refilled_as_fast_as_in_plain_runs() {
                 file["script"] = script.to_string().replace("n3", &format!("n{node}")).parse().unwrap();
                 runs += mean_time(column, file.clone(), 2) / 6.0;
             }
-            cases.push((format!("{store:?} {repair} {throttle}"), ours, runs));
+            cases.push((format!("{store:?} {repair} {throttle}"), assumed, runs));
         }
     }
     assert_agree(&cases);
 }
 
-/// With W = 2, writes are lost in proportion to the length of an outage plus the time to catch up.
+/// Derives the catch-up time that `nines` assumes, in seconds. With W = 2, write loss is proportional to the outage
+/// length plus that time.
 fn assumed_lag(file: &Json) -> f64 {
     let [short, long] = ["100s", "200s"].map(|back_after| {
         let failures = json!({ "disk": { "afr": 1e-6, "replaced_after": "1000h" },
@@ -74,26 +75,26 @@ fn assumed_lag(file: &Json) -> f64 {
     100.0 * short / (long - short) - 100.0
 }
 
-/// A loss needs one set of owners, so the runs have one key, or as many nodes as copies, or few sets.
+/// A loss involves a single replica set, so the runs use one key, or as many nodes as replicas, or few replica sets.
 #[test]
 #[ignore = "slow"]
 fn a_returned_owner_catches_up_as_fast_as_in_plain_runs() {
-    let by = |pairs: &str, nodes: u32| json!({ "nodes": nodes, "hints": "off", "anti_entropy": { "every": "1min", "pairs": pairs } });
+    let anti_entropy_cluster = |pairs: &str, nodes: u32| json!({ "nodes": nodes, "hints": "off", "anti_entropy": { "every": "1min", "pairs": pairs } });
     let mut cases = Vec::new();
     for (store, mut cluster, keys) in [
         (STORES[0], json!({ "nodes": 6 }), 1),
-        (STORES[0], by("random", 3), 1),
-        (STORES[0], by("random", 20), 1),
-        (STORES[0], by("in_turn", 6), 1),
-        (STORES[0], by("one_range", 3), 500),
-        (STORES[1], by("all", 3), 50),
+        (STORES[0], anti_entropy_cluster("random", 3), 1),
+        (STORES[0], anti_entropy_cluster("random", 20), 1),
+        (STORES[0], anti_entropy_cluster("in_turn", 6), 1),
+        (STORES[0], anti_entropy_cluster("one_range", 3), 500),
+        (STORES[1], anti_entropy_cluster("all", 3), 50),
         (STORES[1], json!({ "nodes": 3 }), 50),
         (STORES[2], json!({ "nodes": 3 }), 50),
         (STORES[3], json!({ "nodes": 4 }), 500),
     ] {
         cluster["replication"] = json!({ "r": 2, "w": 2, "quorum": "strict" });
         let mut file = json!({ "version": 2, "store": store, "cluster": cluster });
-        let ours = assumed_lag(&file);
+        let assumed = assumed_lag(&file);
 
         file["clients"] = json!([{ "rate": format!("{}/s", 1 + keys / 20), "start": "100s", "stop": "120s", "keys": keys,
             "mix": { "put": 1 } }]);
@@ -101,7 +102,7 @@ fn a_returned_owner_catches_up_as_fast_as_in_plain_runs() {
         file["duration"] = "140s".into();
         cases.push((
             format!("{store:?} {cluster}"),
-            ours,
+            assumed,
             mean_time("recovery.time_ms", file, if keys == 1 { 150 } else { 20 }),
         ));
     }

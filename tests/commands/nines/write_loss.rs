@@ -1,4 +1,4 @@
-//! The chance to lose an acknowledged write.
+//! Tests the probability of losing an acknowledged write, as estimated by `nines`.
 
 use dynamo_sim::{Bias, Risk, Scenario};
 
@@ -6,7 +6,7 @@ use super::markov_chain::{Part, losses};
 use super::{assert_meets, only, scenario};
 use crate::common::{folder, read};
 
-/// Every node owns every key. A disk is lost for 1/10,000 of the time, and a machine is away for 1/1,000.
+/// Every node owns every key. A disk is lost for 1/10,000 of the time, and a machine is down for 1/1,000.
 const OWNERS: &str = r#"{
   "version": 1,
   "cluster": { "nodes": 3, "ring": { "equal_partitions": { "per_node": 1 } }, "anti_entropy": "off",
@@ -14,25 +14,25 @@ const OWNERS: &str = r#"{
   "failures": { "disk": { "mtbf": "40000h", "replaced_after": "4h" }, "machine": { "mtbf": "1000h", "back_after": "1h" } }
 }"#;
 
-/// Those of [`OWNERS`], in hours.
+/// Returns the failing components of [`OWNERS`], with times in hours.
 fn disks_and_machines(nodes: u32) -> Vec<Part> {
     let disk = |node: u32| Part { owners: 1 << node, up_for: 40_000.0, down_for: 4.0, destroys: true };
     let machine = |node: u32| Part { owners: 1 << node, up_for: 1_000.0, down_for: 1.0, destroys: false };
     (0..nodes).flat_map(|node| [disk(node), machine(node)]).collect()
 }
 
-/// At each of some levels.
+/// Returns the write loss probability for each write level in the JSON array `levels`.
 fn chances(set: &[(&str, &str)], levels: &str) -> Vec<f64> {
     let axis = format!(r#"[{{ "name": "w", "path": "cluster.replication.w", "values": {levels} }}]"#);
     let nines = scenario(OWNERS, &[set, &[("sweep.axes", &axis)]].concat()).nines().unwrap();
     nines.settings().map(|setting| setting.lost_write().unwrap().value).collect()
 }
 
-/// The sum may count a loss twice, but misses none.
+/// The tolerance is asymmetric because the estimate may count a loss twice, but misses none.
 #[track_caller]
-fn assert_chain(ours: f64, parts: &[Part], is_met: &dyn Fn(u32) -> bool) {
+fn assert_chain(estimate: f64, parts: &[Part], is_met: &dyn Fn(u32) -> bool) {
     let exact = 8_760.0 * losses(parts, is_met);
-    assert!((0.98..1.1).contains(&(ours / exact)), "{ours:e} for {exact:e}");
+    assert!((0.98..1.1).contains(&(estimate / exact)), "{estimate:e} for {exact:e}");
 }
 
 fn lost_write(scenario: &Scenario) -> Risk {
@@ -42,17 +42,17 @@ fn lost_write(scenario: &Scenario) -> Risk {
 #[test]
 #[ignore = "slow"]
 fn the_chance_of_a_lost_write_matches_a_markov_chain_for_every_w() {
-    // One copy of four has too many states for a quick test.
+    // W = 1 with N = 4 has too many states for a quick test.
     for (n, levels) in [(2, &[1, 2][..]), (3, &[1, 2, 3]), (4, &[2, 3, 4])] {
         let count = n.to_string();
-        let ours = chances(&[("cluster.nodes", &count), ("cluster.replication.n", &count)], &format!("{levels:?}"));
-        for (at, &w) in levels.iter().enumerate() {
-            assert_chain(ours[at], &disks_and_machines(n), &|running| running.count_ones() >= w);
+        let estimate = chances(&[("cluster.nodes", &count), ("cluster.replication.n", &count)], &format!("{levels:?}"));
+        for (index, &w) in levels.iter().enumerate() {
+            assert_chain(estimate[index], &disks_and_machines(n), &|running| running.count_ones() >= w);
         }
     }
 }
 
-/// Two regions have two owners each. A region is away for 1/1,000 of the time, and destroyed once in 1,000 years.
+/// Two regions have two owners each. A region is down for 1/1,000 of the time, and destroyed once in 1,000 years.
 #[test]
 fn the_chance_of_a_lost_write_matches_a_markov_chain_for_regional_levels() {
     let failures = r#"{ "disk": { "mtbf": "40000h", "replaced_after": "4h" },
@@ -70,21 +70,21 @@ fn the_chance_of_a_lost_write_matches_a_markov_chain_for_regional_levels() {
         parts.push(Part { owners, up_for: 1_000.0, down_for: 1.0, destroys: false });
         parts.push(Part { owners, up_for: 8_760_000.0, down_for: 4.0, destroys: true });
     }
-    let ours = chances(&set, r#"["local_one", "local_quorum", "each_quorum"]"#);
-    assert_chain(ours[0], &parts, &|running| running != 0);
-    assert_chain(ours[1], &parts, &|running| running & 0b0011 == 0b0011 || running & 0b1100 == 0b1100);
-    assert_chain(ours[2], &parts, &|running| running == 0b1111);
+    let estimate = chances(&set, r#"["local_one", "local_quorum", "each_quorum"]"#);
+    assert_chain(estimate[0], &parts, &|running| running != 0);
+    assert_chain(estimate[1], &parts, &|running| running & 0b0011 == 0b0011 || running & 0b1100 == 0b1100);
+    assert_chain(estimate[2], &parts, &|running| running == 0b1111);
 }
 
-/// A burst a year destroys each disk with the chance p = 1/100. While a machine is away, two disks are enough: 3qp².
+/// A yearly burst destroys each disk with probability p = 1/100. While a machine is down, two disks are enough: 3qp².
 #[test]
 fn a_correlated_failure_loses_a_write_by_destroying_only_the_running_replicas() {
     let burst = r#"{ "burst": { "afr": 1, "share": 0.01, "replaced_after": "1min" },
                      "machine": { "mtbf": "99h", "back_after": "1h" } }"#;
     let (p, q) = (0.01, 0.01);
     let exact = [p * p * p + 3.0 * q * p * p + 3.0 * q * q * p, p * p * p + 3.0 * q * p * p, p * p * p];
-    for (ours, exact) in chances(&[("failures", burst)], "[1, 2, 3]").into_iter().zip(exact) {
-        assert!((ours / exact - 1.0).abs() < 0.03, "{ours:e} for {exact:e}");
+    for (estimate, exact) in chances(&[("failures", burst)], "[1, 2, 3]").into_iter().zip(exact) {
+        assert!((estimate / exact - 1.0).abs() < 0.03, "{estimate:e} for {exact:e}");
     }
 }
 
@@ -93,24 +93,25 @@ fn a_correlated_failure_loses_a_write_by_destroying_only_the_running_replicas() 
 #[test]
 #[ignore = "slow"]
 fn a_bound_on_lost_writes_makes_choose_prefer_quorum_to_one() {
-    let place = folder(&[("w1.json", &read("tests/data/nines/durable-w1.json"))]);
+    let dir = folder(&[("w1.json", &read("tests/data/nines/durable-w1.json"))]);
     let w = r#"--set sweep.axes=[{"name":"w","path":"cluster.replication.w","values":["one","quorum"]}]"#;
-    place.exits(&format!("nines w1.json {w} -o nines"), 0, &["lost write", "ring of seed 1"]);
-    let settings = &place.json("nines/nines.json")["settings"];
-    let ratio = |at: usize, exact: f64| settings[at]["loss.write_chance"]["value"].as_f64().unwrap() / exact;
-    // With a quorum one machine is down, and two disks fail within four hours: 6 sets × 6 × q × λ²T, beside 3e-11.
+    dir.exits(&format!("nines w1.json {w} -o nines"), 0, &["lost write", "ring of seed 1"]);
+    let settings = &dir.json("nines/nines.json")["settings"];
+    let ratio = |index: usize, exact: f64| settings[index]["loss.write_chance"]["value"].as_f64().unwrap() / exact;
+    // With a quorum, one machine is down and two disks fail within four hours: 6 sets × 6 × q × λ²T, plus 3e-11.
     assert!((ratio(0, 6.9e-7 * 1.012) - 1.0).abs() < 0.03 && (ratio(1, 9.15e-9) - 1.0).abs() < 0.03, "{settings}");
 
     let choose = format!("choose w1.json {w} --set duration=100ms --budget 5 --force -o out");
-    let said = place.ok(&format!("{choose} --require loss.write_chance<1e-7"));
-    assert!(place.json("out/summary.json")["answer"]["best"][0] == 1 && !said.contains("W < N"), "{said}");
-    place.exits(&format!("{choose} --require loss.chance<1e-9"), 0, &["loss.write_chance"]);
+    let output = dir.ok(&format!("{choose} --require loss.write_chance<1e-7"));
+    assert!(dir.json("out/summary.json")["answer"]["best"][0] == 1 && !output.contains("W < N"), "{output}");
+    dir.exits(&format!("{choose} --require loss.chance<1e-9"), 0, &["loss.write_chance"]);
     let all =
         "choose w1.json --set cluster.replication.w=all --set duration=100ms --budget 5 --require loss.chance<1e-9";
-    assert!(!place.ok(all).contains("loss.write_chance"));
+    assert!(!dir.ok(all).contains("loss.write_chance"));
 }
 
-/// The protocol loses what the sum counts: n1 misses a write, and returns between the losses of its two holders.
+/// Checks that the protocol loses what the estimate counts: n1 misses a write, and returns between the disk losses of
+/// the write's two holders.
 #[test]
 fn an_owner_that_returns_does_not_save_a_write_whose_hint_is_lost() {
     let script = r#"[{ "at": "1s", "for": "60s", "crash": { "nodes": "n1" } },
@@ -128,7 +129,8 @@ fn with_a_sloppy_quorum_a_lost_write_is_as_likely_as_any_data_loss() {
     assert_eq!(only(&nines).lost_write(), only(&nines).any_loss());
 }
 
-/// Beside the losses at `one`, all three owners are down for q³ of the time, and any of 12 disks may have the only hint.
+/// In addition to the losses at `one`, all three owners are down for q³ of the time, and any of 12 disks may hold the
+/// only hint.
 #[test]
 fn at_the_level_any_the_coordinator_may_have_the_only_copy() {
     let set = [("cluster.nodes", "12"), ("cluster.ring.equal_partitions.assignment", "striped")];
@@ -145,11 +147,11 @@ fn missed_writes_wait_for_a_repair_and_without_one_meet_no_bound() {
     // Two outages overlap for half an hour, and the last of three repairs follows after 15 hours.
     assert_meets(Some(lost_write(&scenario(OWNERS, &[rare, repair, ("cluster.hints", "off")]))), 0.657 * 31e-6);
 
-    let place = folder(&[("owners.json", OWNERS)]);
-    for (set, says) in [("cluster.hints.window=30min", "outlast"), ("cluster.storage.buffer=on", "buffer")] {
+    let dir = folder(&[("owners.json", OWNERS)]);
+    for (set, message) in [("cluster.hints.window=30min", "outlast"), ("cluster.storage.buffer=on", "buffer")] {
         let (path, value) = set.split_once('=').unwrap();
         assert_eq!(lost_write(&scenario(OWNERS, &[(path, value)])).bias, Some(Bias::MayBeLow));
         let sweep = format!("sweep owners.json --set {set} --seeds 5 --require loss.write_chance<0.5 --force");
-        place.exits(&sweep, 3, &[says]);
+        dir.exits(&sweep, 3, &[message]);
     }
 }

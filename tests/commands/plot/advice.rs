@@ -1,4 +1,4 @@
-//! The notes and hints of figures.
+//! Tests the notes and hints that `plot` prints, and that following them works.
 
 use crate::common::advice::project;
 

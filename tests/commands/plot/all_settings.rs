@@ -1,4 +1,4 @@
-//! Figures draw every setting, whatever its axes are called.
+//! Tests that `plot` draws every setting, regardless of the names of the axes.
 
 use serde_json::json;
 
@@ -18,14 +18,14 @@ fn plot_suggests_options_if_no_default_figure_applies() {
     scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
     let folder = swept(&scenario);
     folder.exits("plot out", 0, &["ring-max-over-mean.svg"]);
-    // Results of earlier formats do not say which columns lead.
+    // Results in earlier formats do not mark their leading columns.
     let summary = folder.read("out/summary.json").replace(r#""leads": true"#, r#""leads": false"#);
     crate::common::forge(&folder.join("out"), "summary.json", &summary);
-    let said = folder.exits("plot out", 0, &["--y ring.efficiency"]);
-    let options = &said[said.find("--y").expect("it is said")..];
+    let output = folder.exits("plot out", 0, &["--y ring.efficiency"]);
+    let options = &output[output.find("--y").expect("it is said")..];
     folder.refused("plot out --figure balance", 2, options);
     let files = folder.ok(&format!("plot out --format csv {options}")).lines().count();
-    assert!(files > 1 && files == options.matches("--y").count(), "{said}");
+    assert!(files > 1 && files == options.matches("--y").count(), "{output}");
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn settings_without_stale_reads_are_plotted_and_the_visibility_curve_reaches_zer
     let folder = swept(&fixture("two-centres", 1));
     folder.ok("plot out --format csv");
     assert_eq!(folder.table("figures/trade-off.csv").len(), 2 * 4, "two panels of four settings");
-    // A write reaches the other region after 40 ms, and the next time that is measured is 50 ms.
+    // A write reaches the other region after 40 ms, and the next measured time is 50 ms.
     let last = folder.table("figures/visibility.csv").pop().expect("a point");
     assert_eq!(["x", "y"].map(|column| number(&last, column)), [50.0, 0.0]);
     folder.refused("plot out --figure balance", 2, "visibility");

@@ -1,11 +1,11 @@
-//! Names and figures have the levels that clients use, which need not be the cluster's.
+//! Tests that setting names and figures show the clients' consistency levels, which may differ from the cluster's.
 
 use serde_json::{Value as Json, json};
 
 use super::trade_offs::{fixture, swept};
 use crate::common::Folder;
 
-/// N=3 and W=3, an axis on R, and one group of clients that has W=1.
+/// Returns a scenario with N=3 and W=3, an axis on R, and one client group with W=1.
 fn own_w() -> Json {
     let mut scenario = fixture("own-w", 1);
     scenario["duration"] = json!("1s");
@@ -17,7 +17,7 @@ fn add_group(scenario: &mut Json, mix: &str) {
     scenario["clients"].as_array_mut().expect("a list").push(group);
 }
 
-/// R, W and the overlap of each cell of the grid.
+/// Returns R, W and the overlap flag for each cell of the quorum grid.
 fn cells(folder: &Folder) -> Vec<String> {
     folder.ok("plot out --figure quorums -o cells.csv");
     folder

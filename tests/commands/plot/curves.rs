@@ -1,4 +1,4 @@
-//! The points and confidence bands of the timeline and of the throughput-latency curve.
+//! Tests the points and confidence bands of the timeline and the throughput-latency curve.
 
 use dynamo_sim::plot::figure::Figure;
 use dynamo_sim::results::reader::Results;
@@ -6,21 +6,21 @@ use dynamo_sim::view::figures;
 
 use crate::common::{Folder, SHOP, folder};
 
-fn figure(place: &Folder, directory: &str, name: &str) -> Figure {
-    let results = Results::read(&place.join(directory)).expect("they were written");
+fn figure(dir: &Folder, directory: &str, name: &str) -> Figure {
+    let results = Results::read(&dir.join(directory)).expect("they were written");
     figures::all(&results).into_iter().find(|figure| figure.name == name).expect("there is such a figure")
 }
 
 #[test]
 fn the_rate_of_a_timeline_does_not_plunge_where_the_load_ends() {
-    let place = folder(&[("shop.json", SHOP)]);
-    // The run ends with the last timeout, in a bucket of its own; or the load ends in the middle of one.
+    let dir = folder(&[("shop.json", SHOP)]);
+    // In the first case the run ends with the last timeout, in its own bucket. In the second the load ends mid-bucket.
     for (set, until) in [
         ("cluster.replication.r=3 --set cluster.coordination.timeout=300ms", 9.0),
         ("duration=2500ms --set settle=2s", 3.0),
     ] {
-        place.ok(&format!("run shop.json --force -o out --set {set}"));
-        let rates = figure(&place, "out", "timeline").panels[0].series[0].points.clone();
+        dir.ok(&format!("run shop.json --force -o out --set {set}"));
+        let rates = figure(&dir, "out", "timeline").panels[0].series[0].points.clone();
         assert!(
             rates.iter().filter(|point| point.x < until).all(|point| (point.y / 300.0 - 1.0).abs() < 0.3),
             "{rates:?}"
@@ -32,10 +32,10 @@ fn the_rate_of_a_timeline_does_not_plunge_where_the_load_ends() {
 fn a_curve_of_two_seeds_has_no_bands_and_one_of_five_has_them_everywhere() {
     let axis =
         r#"--set sweep.axes=[{"name":"rate","path":"clients.users.arrival.open.rate","values":["200/s","400/s"]}]"#;
-    let place = folder(&[("shop.json", SHOP)]);
+    let dir = folder(&[("shop.json", SHOP)]);
     for seeds in [2, 5] {
-        place.ok(&format!("sweep shop.json {axis} --require get.latency.p50<20ms --seeds {seeds} -o out{seeds}"));
-        let curve = figure(&place, &format!("out{seeds}"), "throughput-latency");
+        dir.ok(&format!("sweep shop.json {axis} --require get.latency.p50<20ms --seeds {seeds} -o out{seeds}"));
+        let curve = figure(&dir, &format!("out{seeds}"), "throughput-latency");
         let mut points = curve.panels.iter().flat_map(|panel| &panel.series[0].points);
         assert!(
             points.all(|point| point.y_interval.is_some_and(|(low, high)| low < high) == (seeds == 5)),

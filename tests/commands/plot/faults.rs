@@ -1,4 +1,4 @@
-//! Figures of sweeps with a fault: their windows, the recovery, and slides.
+//! Tests the figures of sweeps with a fault: windows, recovery and slide layout.
 
 use std::collections::BTreeMap;
 
@@ -36,13 +36,13 @@ fn lost_disk(periods: &[&str], seeds: u64) -> Json {
     })
 }
 
-/// The marks of one setting in the figure that `options` select.
+/// Returns the plotted points of one setting in the figure selected by `options`.
 fn marks(folder: &Folder, options: &str, setting: usize) -> Vec<Row> {
     folder.ok(&format!("plot out {options} -o marks.csv"));
     folder.table("marks.csv").into_iter().filter(|row| row["setting"] == setting.to_string()).collect()
 }
 
-/// The coordinate of the last mark whose label on that axis begins with `label`.
+/// Returns the `axis` coordinate of the last point whose label on that axis starts with `label`.
 #[track_caller]
 fn value(marks: &[Row], axis: &str, label: &str) -> f64 {
     let mark = marks.iter().rfind(|row| row[&format!("{axis}_label")].starts_with(label));
@@ -63,8 +63,8 @@ fn failures_of_a_single_fault_include_the_requests_in_flight() {
     let during = failure_rate(&folder, "during", 0);
     assert!(during > failure_rate(&folder, "outage", 0) + 1e-3);
     for (figure, axis) in [("scorecard", "x"), ("quorums", "y")] {
-        let drawn = value(&marks(&folder, &format!("--figure {figure}"), 0), axis, "Failed operations");
-        assert!((drawn - during).abs() < 1e-5, "{figure}: {drawn} against {during}");
+        let plotted = value(&marks(&folder, &format!("--figure {figure}"), 0), axis, "Failed operations");
+        assert!((plotted - during).abs() < 1e-5, "{figure}: {plotted} against {during}");
     }
 }
 

@@ -1,15 +1,15 @@
-//! No label of a figure lies on another, leaves the sheet or is shortened.
+//! Tests that no label in a figure overlaps another, leaves the sheet or is truncated.
 
 use dynamo_sim::plot::{Align, At, Canvas, Color, Dashes, Drawing, Sheet, width};
 use serde_json::json;
 
 use super::trade_offs::{drawings, fixture, swept};
 
-/// Keeps each text with the left, top, right and bottom of its letters.
+/// A canvas that records each text with its bounding box: left, top, right, bottom.
 #[derive(Default)]
 struct Texts(Vec<(String, [f64; 4])>);
 
-/// How far the letters of DejaVu Sans reach above and below their base line, in ems.
+/// Extent of DejaVu Sans above and below the baseline, in ems.
 const ASCENT: f64 = 0.76;
 const DESCENT: f64 = 0.21;
 
@@ -31,20 +31,20 @@ impl Canvas for Texts {
 
 pub fn flaws(drawing: &Drawing, sheet: &Sheet) -> Vec<String> {
     let (mut texts, mut flaws) = (Texts::default(), Vec::new());
-    let (wide, high) = drawing.paint(sheet, &mut texts);
+    let (total_width, total_height) = drawing.paint(sheet, &mut texts);
     for (number, (text, [left, top, right, bottom])) in texts.0.iter().enumerate() {
-        if text.contains('…') || !(*left >= 0.0 && *top >= 0.0 && *right <= wide && *bottom <= high) {
+        if text.contains('…') || !(*left >= 0.0 && *top >= 0.0 && *right <= total_width && *bottom <= total_height) {
             flaws.push(format!("{text:?} is cut"));
         }
-        let below = texts.0[..number]
+        let overlapped = texts.0[..number]
             .iter()
-            .filter(|(_, at)| at[0] < *right && *left < at[2] && at[1] < *bottom && *top < at[3]);
-        flaws.extend(below.map(|(other, _)| format!("{text:?} lies on {other:?}")));
+            .filter(|(_, bounds)| bounds[0] < *right && *left < bounds[2] && bounds[1] < *bottom && *top < bounds[3]);
+        flaws.extend(overlapped.map(|(other, _)| format!("{text:?} lies on {other:?}")));
     }
     flaws.iter().map(|flaw| format!("{} at {:.0} px: {flaw}", drawing.caption().name, sheet.width)).collect()
 }
 
-/// In a column of a paper, on a slide and on a screen.
+/// Asserts that the labels have no defects at the sizes of a paper column, a slide and a screen.
 #[track_caller]
 pub fn assert_legible(drawings: &[Drawing]) {
     let sheet = |(mm, pt, has_title): (f64, f64, bool)| Sheet {
@@ -54,8 +54,9 @@ pub fn assert_legible(drawings: &[Drawing]) {
         ..Sheet::default()
     };
     let sheets = [(84.0, 7.0, false), (84.0, 7.0, true), (254.0, 14.0, false), (254.0, 9.0, true)].map(sheet);
-    let all: Vec<String> = drawings.iter().flat_map(|one| sheets.iter().flat_map(|sheet| flaws(one, sheet))).collect();
-    assert!(all.is_empty(), "{}", all.join("\n"));
+    let defects: Vec<String> =
+        drawings.iter().flat_map(|drawing| sheets.iter().flat_map(|sheet| flaws(drawing, sheet))).collect();
+    assert!(defects.is_empty(), "{}", defects.join("\n"));
 }
 
 #[test]

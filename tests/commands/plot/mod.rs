@@ -1,4 +1,4 @@
-//! Figures from files: what is drawn where, the same bytes each time, and what is refused.
+//! Tests `plot` on stored results: figure contents, output paths, deterministic output and invalid input.
 
 use std::fs;
 use std::path::Path;
@@ -36,7 +36,7 @@ fn write(directory: &Path, files: &[(&str, &str)]) {
     }
 }
 
-/// The manifest that the program would have written beside these files.
+/// Writes `files`, and the manifest that the program would have written for them.
 fn finish(directory: &Path, files: &[(&str, &str)], seeds: &[u64]) {
     write(directory, files);
     let hash = |text: &str| json!(format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes())));
@@ -51,7 +51,7 @@ fn program_name() -> String {
     format!("dynamo-sim {}", env!("CARGO_PKG_VERSION"))
 }
 
-/// Three settings of N, R and W: the first is fast and stale, the second slower and fresh, the third is beaten.
+/// Writes a sweep over N, R and W with three settings: fast but stale, slower but fresh, and dominated.
 fn sweep(directory: &Path) {
     let setting = |number: u64, [n, r, w]: [u64; 3]| json!({ "setting": number, "values": { "n": n.to_string(), "r": r.to_string(), "w": w.to_string() }, "n": n, "r": r, "w": w, "quorum": "strict", "nodes": 5 });
     let harm = |setting: u64, kind: &str, total: u64, runs_with: u64, [low, high]: [f64; 2]| {
@@ -122,7 +122,7 @@ fn sweep(directory: &Path) {
     );
 }
 
-/// A run of three nodes and four seconds with one cut.
+/// Writes a four-second run of three nodes with a network partition and a crash.
 fn run(directory: &Path) {
     let share = |share: f64| json!({ "load.share": share, "coordinator.share": 0, "stored.share": share });
     let summary = json!({
@@ -338,8 +338,8 @@ fn a_figure_has_the_same_bytes_each_time() {
     let figure = named(&figures, "latency");
     let png = plot::png(figure, &Sheet::default());
     assert_eq!(png, plot::png(figure, &Sheet::default()));
-    // The signature and the size: two pixels for each of the SVG. No chunk says when or by what it was made.
-    let number = |at: usize| u32::from_be_bytes(png[at..at + 4].try_into().expect("four bytes"));
+    // Check the signature and the size, which is twice that of the SVG. No chunk records a time or a creator.
+    let number = |offset: usize| u32::from_be_bytes(png[offset..offset + 4].try_into().expect("four bytes"));
     assert_eq!((&png[1..4], number(16)), (&b"PNG"[..], 1920));
     let height: u32 = String::from_utf8(plot::svg(figure, &Sheet::default()))
         .expect("it is text")
@@ -359,17 +359,17 @@ fn a_figure_has_the_same_bytes_each_time() {
 fn nan_infinite_and_extreme_values_are_drawn_without_a_panic() {
     let (_, figures) = of(run);
     let plain = named(&figures, "latency");
-    let odd = [0.0, -1.0, f64::NAN, f64::INFINITY, 1e300, 1e-300, 5.0];
+    let extremes = [0.0, -1.0, f64::NAN, f64::INFINITY, 1e300, 1e-300, 5.0];
     for scale in [Scale::Linear, Scale::Log, Scale::Names(vec!["a".into(), "b".into()]), Scale::Names(Vec::new())] {
         for mark in [SeriesStyle::Line, SeriesStyle::Step, SeriesStyle::Dots, SeriesStyle::Bars, SeriesStyle::Dashed] {
-            for count in 0..odd.len() {
+            for count in 0..extremes.len() {
                 let mut figure = plain.clone();
                 figure.x.scale = scale.clone();
                 figure.panels[0].y.scale = if mark == SeriesStyle::Bars { Scale::Linear } else { scale.clone() };
-                let point = |at: usize| Point {
-                    x: odd[(at + count) % odd.len()],
-                    y: odd[at],
-                    x_interval: Some((odd[at], 1.0)),
+                let point = |index: usize| Point {
+                    x: extremes[(index + count) % extremes.len()],
+                    y: extremes[index],
+                    x_interval: Some((extremes[index], 1.0)),
                     y_interval: Some((f64::NEG_INFINITY, f64::NAN)),
                     label: Some("a label that is rather long for such a small point".into()),
                     setting: None,
@@ -396,15 +396,15 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(lines[0], "small/figures/run-7-timeline.svg");
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
-    let said = text(&output.stderr);
-    assert_one_with_terms(said.lines(), &["small/sweep:", "scorecard, trade-off, quorums"]);
+    let stderr = text(&output.stderr);
+    assert_one_with_terms(stderr.lines(), &["small/sweep:", "scorecard, trade-off, quorums"]);
     let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/quorums.svg\nout/quorums.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");
     assert_eq!(read("out/quorums.svg"), read("small/figures/quorums.svg"), "another process, the same bytes");
-    let one =
+    let custom =
         common::run(&["plot", "small/sweep", "--y", "stale.fraction", "--x", "r", "--format", "svg"], directory.path());
-    assert_eq!(text(&one.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&one.stderr));
+    assert_eq!(text(&custom.stdout), "small/figures/stale-fraction-against-r.svg\n", "{}", text(&custom.stderr));
 }
 
 #[test]
@@ -416,7 +416,7 @@ fn figures_of_choose_and_sweep_for_one_scenario_get_different_file_names() {
     assert_eq!(listed, "small/figures/choose-scorecard.svg\nsmall/figures/scorecard.svg\n");
 }
 
-/// The number of an attribute that is met first.
+/// Returns the numeric value of the first attribute called `name`.
 fn attribute(svg: &str, name: &str) -> f64 {
     let value = svg.split(&format!(" {name}=\"")).nth(1).and_then(|rest| rest.split('"').next());
     value.and_then(|value| value.parse().ok()).unwrap_or_else(|| panic!("{name} is a number"))
@@ -437,21 +437,21 @@ fn figures_fit_a_column_of_a_paper() {
     let (svg, caption) = draw("--width 84mm --height 70mm --no-title --text");
     assert!((attribute(&svg, "width") - 84.0 * millimetre).abs() < 0.01);
     assert!((attribute(&svg, "height") - 70.0 * millimetre).abs() < 0.01);
-    // On paper texts are as large as the drawing is scaled.
-    let drawn = svg.split("viewBox=\"0 0 ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it has a size");
-    let scale = attribute(&svg, "width") / drawn.parse::<f64>().expect("a number");
+    // The printed font size is the nominal size times the scale of the drawing.
+    let view_width = svg.split("viewBox=\"0 0 ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it has a size");
+    let scale = attribute(&svg, "width") / view_width.parse::<f64>().expect("a number");
     let sizes = svg.split("font-size=\"").skip(1).filter_map(|rest| rest.split('"').next()?.parse::<f64>().ok());
-    let least = sizes.fold(f64::INFINITY, f64::min) * scale / point;
-    assert!((6.99..7.5).contains(&least), "{least} pt");
+    let min_font_size = sizes.fold(f64::INFINITY, f64::min) * scale / point;
+    assert!((6.99..7.5).contains(&min_font_size), "{min_font_size} pt");
     assert!(svg.contains(">W=2</text>") && !svg.contains("aria-label"), "texts are texts");
     assert!(!svg.contains("seeds 1–6") && caption.contains("seeds 1–6"), "the caption says it: {caption}");
     let (svg, _) = draw("--width 84mm --font-size 9pt");
     assert!(svg.contains("aria-label=\"W=2\"") && !svg.contains("<text"), "else they are shapes");
     let narrower = svg.split("viewBox=\"0 0 ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it has a size");
-    assert!(narrower.parse::<f64>().expect("a number") < drawn.parse::<f64>().expect("a number"));
+    assert!(narrower.parse::<f64>().expect("a number") < view_width.parse::<f64>().expect("a number"));
 }
 
-/// Replaces the first occurrence of a text in a file.
+/// Replaces the first occurrence of `from` in a file.
 fn edit(path: &Path, from: &str, to: &str) {
     let edited = fs::read_to_string(path).unwrap().replacen(from, to, 1);
     fs::write(path, edited).unwrap();
@@ -463,38 +463,38 @@ fn invalid_results_are_refused_with_their_location() {
     type Change = fn(&Path);
     /// A name, a change, the arguments, the exit status, and parts of the error.
     type Case = (&'static str, Change, &'static [&'static str], i32, &'static [&'static str]);
-    let no_summary: Change = |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
+    let no_summary: Change = |dir| finish(&dir.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);
     let cases: [Case; 18] = [
         ("nothing", |_| {}, &["empty"], 2, &["empty: "]),
-        ("no results", |at| fs::create_dir(at.join("empty")).unwrap(), &["empty"], 2, &["no results"]),
+        ("no results", |dir| fs::create_dir(dir.join("empty")).unwrap(), &["empty"], 2, &["no results"]),
         (
             "ragged",
-            |at| forge(&at.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),
+            |dir| forge(&dir.join("r"), "timeline.csv", "at_ms,faults\n0,\n1\n"),
             &["r"],
             2,
             &["timeline.csv:3: "],
         ),
         (
             "no number",
-            |at| forge(&at.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
+            |dir| forge(&dir.join("r"), "staleness.csv", "after_ms,fresh\n0,1\n1,x1\n"),
             &["r"],
             2,
             &["staleness.csv:3: fresh", "number", r#""x1""#],
         ),
-        ("no JSON", |at| forge(&at.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
+        ("no JSON", |dir| forge(&dir.join("r"), "summary.json", "{"), &["r"], 2, &["summary.json: "]),
         ("no summary", no_summary, &["r"], 2, &["summary.json: `format`", "number"]),
-        ("missing", |at| fs::remove_file(at.join("r/latency.csv")).unwrap(), &["r"], 2, &["latency.csv: "]),
-        ("edited", |at| edit(&at.join("s/summary.csv"), "0.008", "0.007"), &["s"], 2, &["summary.csv: ", "damaged"]),
+        ("missing", |dir| fs::remove_file(dir.join("r/latency.csv")).unwrap(), &["r"], 2, &["latency.csv: "]),
+        ("edited", |dir| edit(&dir.join("s/summary.csv"), "0.008", "0.007"), &["s"], 2, &["summary.csv: ", "damaged"]),
         (
             "edited manifest",
-            |at| edit(&at.join("r/manifest.json"), "7", "8"),
+            |dir| edit(&dir.join("r/manifest.json"), "7", "8"),
             &["r"],
             2,
             &["manifest.json: ", "damaged"],
         ),
         (
             "later format",
-            |at| write(&at.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)]),
+            |dir| write(&dir.join("r"), &[("manifest.json", r#"{ "format": 99, "program": "dynamo-sim 9.0.0" }"#)]),
             &["r"],
             2,
             &["dynamo-sim 9.0.0"],
@@ -507,22 +507,22 @@ fn invalid_results_are_refused_with_their_location() {
         ("too low", |_| {}, &["s", "--height", "1cm"], 2, &["--height: scorecard needs"]),
         (
             "two of a name",
-            |at| ["a/x/s", "b/x/s"].iter().for_each(|path| sweep(&at.join(path))),
+            |dir| ["a/x/s", "b/x/s"].iter().for_each(|path| sweep(&dir.join(path))),
             &["a/x/s", "b/x/s", "-o", "out"],
             2,
             &["would both be"],
         ),
-        ("no place", |at| fs::write(at.join("out"), "").unwrap(), &["r", "-o", "out"], 4, &["out"]),
+        ("no place", |dir| fs::write(dir.join("out"), "").unwrap(), &["r", "-o", "out"], 4, &["out"]),
     ];
-    for (name, change, arguments, code, says) in cases {
+    for (name, change, arguments, code, fragments) in cases {
         let directory = folder(&[]);
         run(&directory.path().join("r"));
         sweep(&directory.path().join("s"));
         change(directory.path());
         let output = common::run(&[&["plot"], arguments].concat(), directory.path());
-        let said = text(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{name}: {said}");
-        assert!(says.iter().all(|part| said.contains(part)) && !said.contains("panicked"), "{name}: {said}");
+        let stderr = text(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{name}: {stderr}");
+        assert!(fragments.iter().all(|part| stderr.contains(part)) && !stderr.contains("panicked"), "{name}: {stderr}");
         assert!(output.stdout.is_empty(), "{name}");
         assert!(!directory.path().join("figures").exists(), "{name}: nothing is written");
     }

@@ -1,4 +1,4 @@
-//! Figures and tables that go into a paper as they are: long tables, labels that would meet, and sets of figures.
+//! Tests print-ready layout: long tables, colliding labels, and sets of figures.
 
 use serde_json::{Value as Json, json};
 
@@ -6,7 +6,7 @@ use super::publication::tool;
 use super::trade_offs::swept;
 use crate::common::{Folder, folder};
 
-/// 25 labels by four rates, with six numbers each.
+/// Runs a sweep over 25 labels and four rates.
 fn hundred_settings() -> Folder {
     let labels = ["zażółć".into(), "λ=1".into()].into_iter().chain((3..=25).map(|number| format!("row{number}x")));
     let points: Vec<_> = labels.map(|label: String| json!({ "label": label, "set": { "r": 1 } })).collect();
@@ -46,7 +46,7 @@ fn levels(threads: Json, show: Json) -> Json {
             { "name": "threads", "path": "clients.app.count", "values": threads }] } })
 }
 
-/// The names of a legend stand in one row.
+/// Returns whether the labels are at the line ends. In a legend they would share one row.
 fn has_names_at_ends(folder: &Folder, name: &str) -> bool {
     let svg = folder.read(&format!("figures/{name}.svg"));
     let height = |label: &str| {
@@ -63,7 +63,7 @@ fn lines_whose_ends_meet_get_a_legend_and_so_do_all_figures_of_their_set() {
     let folder = swept(&levels(json!([1, 4]), json!({ "figures": [mean, cdf] })));
     folder.ok("plot out --format svg --text");
     assert_eq!(["mean", "cdf"].map(|name| has_names_at_ends(&folder, name)), [false, false]);
-    // One figure of the set is drawn as it is among the others.
+    // A figure of the set looks the same when it is drawn alone.
     folder.ok("plot out --figure mean --text -o figures/alone.svg");
     assert_eq!(folder.read("figures/alone.svg"), folder.read("figures/mean.svg"));
     folder.ok("plot out --y get.latency.mean --x threads --by r --text -o figures/own.svg");
@@ -78,11 +78,11 @@ fn lines_whose_ends_meet_get_a_legend_and_so_do_all_figures_of_their_set() {
 fn an_axis_is_logarithmic_if_that_spaces_its_values_more_evenly() {
     for (threads, is_log) in [([1, 4, 7, 10], false), ([1, 2, 5, 10], true)] {
         let folder = swept(&levels(json!(threads), json!(null)));
-        let drawn = |options: &str| {
+        let render = |options: &str| {
             folder.ok(&format!("plot out --y get.latency.mean --x threads --by r {options} -o f.svg"));
             folder.read("f.svg")
         };
-        assert_eq!(drawn("") == drawn("--x-axis log"), is_log, "{threads:?}");
+        assert_eq!(render("") == render("--x-axis log"), is_log, "{threads:?}");
     }
 }
 
@@ -98,12 +98,12 @@ fn show_gives_all_its_figures_a_size_and_a_format() {
     // 84 mm are 238.1 pt, and 60 mm are 170.1.
     assert!(String::from_utf8_lossy(&files["a.pdf"]).contains(" 238.1"));
     assert!(!results.read("figures/t.tex").contains("caption"));
-    for (field, value, says) in
+    for (field, value, message) in
         [("width", json!("wide"), "show.width: a length"), ("figures", json!([]), "show.figures")]
     {
         let mut wrong = show.clone();
         wrong[field] = value;
-        folder(&[("s.json", &levels(json!([1, 2]), wrong).to_string())]).refused("validate s.json", 2, says);
+        folder(&[("s.json", &levels(json!([1, 2]), wrong).to_string())]).refused("validate s.json", 2, message);
     }
 }
 

@@ -1,11 +1,11 @@
-//! A PNG file records its physical size.
+//! Tests that PNG files record their physical size.
 
 use crate::common::{folder, scenario_text};
 
 /// Divides the width in the `IHDR` chunk by the pixels per metre in the `pHYs` chunk.
 fn width_mm(png: &[u8]) -> f64 {
     let chunk = |name: &[u8]| png.windows(4).position(|bytes| bytes == name).expect("the chunk exists") + 4;
-    let number = |at: usize| u32::from_be_bytes(png[at..at + 4].try_into().unwrap());
+    let number = |offset: usize| u32::from_be_bytes(png[offset..offset + 4].try_into().unwrap());
     let density = chunk(b"pHYs");
     assert!(density < chunk(b"IDAT"));
     assert_eq!(number(density), number(density + 4), "pixels are square");
@@ -20,7 +20,7 @@ fn a_png_has_the_requested_width() {
     for (command, expected_mm) in [
         ("plot out --figure latency --width 85mm", 85.0),
         ("plot out --figure latency --width 85mm --font-size 9pt", 85.0),
-        // The default is 960 pixels, at 96 to an inch.
+        // The default is 960 pixels at 96 dpi.
         ("plot out --figure latency", 254.0),
         ("trace a.json --to 20ms --format png --width 180mm", 180.0),
     ] {

@@ -1,4 +1,4 @@
-//! A figure for a paper: labels, axes, references, and PDF.
+//! Tests the `plot` options for publication: labels, axes, reference curves and PDF output.
 
 #![allow(clippy::disallowed_methods, reason = "tests start a shell and Poppler")]
 
@@ -8,7 +8,7 @@ use super::label_overlap::assert_legible;
 use super::trade_offs::{drawings, number};
 use crate::common::{self, Folder, PROGRAM, assert_golden, folder, printed, read, text};
 
-/// Its curves have marks at 10, 30 and 90 ms, with 1 %, 0.2 % and no stale reads.
+/// Writes the sweep fixture to `s`. Its curves have points at 10, 30 and 90 ms, with 1 %, 0.2 % and no stale reads.
 pub fn small() -> Folder {
     let folder = folder(&[]);
     super::sweep(&folder.join("s"));
@@ -72,8 +72,8 @@ fn labels_are_renamed_whole_or_in_parts_and_only_once() {
 #[test]
 fn points_beyond_the_axis_limits_are_left_out_and_counted() {
     let folder = small();
-    let marks = |options: &str, says: &[&str]| {
-        folder.exits(&format!("plot s --figure trade-off-get --format svg --no-title {options}"), 0, says);
+    let marks = |options: &str, messages: &[&str]| {
+        folder.exits(&format!("plot s --figure trade-off-get --format svg --no-title {options}"), 0, messages);
         let svg = folder.read("figures/trade-off-get.svg");
         let marks = svg.lines().filter(|line| line.starts_with("<use xlink:href=\"#m"));
         marks.map(|mark| super::attribute(mark, "x")).collect::<Vec<f64>>()
@@ -94,8 +94,9 @@ fn a_reference_is_read_as_spreadsheets_save_it() {
         folder.ok("plot s --figure trade-off-get,latency-get --reference paper.csv --format csv");
         for figure in ["trade-off-get", "latency-get"] {
             let rows = folder.table(&format!("figures/{figure}.csv"));
-            let own = rows.iter().filter(|row| row["series"] == "'=a").map(|row| (number(row, "x"), number(row, "y")));
-            assert_eq!(own.collect::<Vec<_>>(), [(1.5, 0.02), (40.0, 0.005)], "{table}");
+            let points =
+                rows.iter().filter(|row| row["series"] == "'=a").map(|row| (number(row, "x"), number(row, "y")));
+            assert_eq!(points.collect::<Vec<_>>(), [(1.5, 0.02), (40.0, 0.005)], "{table}");
         }
     }
 }
@@ -108,7 +109,7 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
     folder.write("word.csv", "x,y\n1,2\n2,many\n");
     folder.write("other.csv", "a,b\n1,2\n");
     folder.write("wars.csv", "n,r,w,source,metric,value\n5,1,1,predicted,fresh_at(0s),0.5\n");
-    for (options, says) in [
+    for (options, message) in [
         ("s --where q=1", "n, r, w"),
         ("s --where r=4", "1, 2, 3"),
         ("s --where r=1 --where w=2", "no setting has all"),
@@ -129,7 +130,7 @@ fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
         ("s --reference other.csv", "series,x,y"),
         ("s --figure visibility --reference wars.csv", "the same settings"),
     ] {
-        folder.refused(&format!("plot {options}"), 2, says);
+        folder.refused(&format!("plot {options}"), 2, message);
         assert!(!folder.join("figures").exists(), "{options}");
     }
 }
@@ -155,11 +156,11 @@ fn tiny_shares_are_written_as_powers_of_ten() {
 
 #[test]
 fn the_same_results_give_the_same_pdf() {
-    let [one, other] = [small(), small()].map(|folder| {
+    let [first, second] = [small(), small()].map(|folder| {
         folder.ok("plot s --format pdf");
         folder.files("figures")
     });
-    assert!(one["trade-off.pdf"].starts_with(b"%PDF-") && one == other);
+    assert!(first["trade-off.pdf"].starts_with(b"%PDF-") && first == second);
 }
 
 #[test]
@@ -195,7 +196,7 @@ fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
         let setting = &settings[number(mark, "setting") as usize];
         assert_eq!(number(mark, "y"), number(setting, "harms.stale_reads.fraction"), "as in the table");
     }
-    // A zero on the horizontal axis leaves a mark at its height.
+    // A point with zero on the horizontal axis keeps its vertical position.
     folder.ok("sweep s.json -o strict --set cluster.replication.w=3 --set cluster.replication.quorum=strict");
     folder.ok("plot strict --y get.latency.p50 --x stale.fraction --by r --text --no-title -o f.svg");
     assert!(!folder.read("f.svg").contains(">never<") && !folder.read("f.svg").contains(">none seen<"));

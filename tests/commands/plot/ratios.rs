@@ -1,4 +1,4 @@
-//! Ratios to a baseline, and the bars and heat maps that show them.
+//! Tests ratios to a baseline, and the bar charts and heat maps that show them.
 
 use dynamo_sim::{FigureChoice, FigureScope, Results};
 use serde_json::{Value as Json, json};
@@ -6,7 +6,8 @@ use serde_json::{Value as Json, json};
 use super::trade_offs::{number, swept};
 use crate::common::{Folder, folder, search_size};
 
-/// Only the disks take time, and nothing queues. A read is as fast as the first of the replicas that it asks.
+/// Returns a scenario in which only disks take time and nothing queues. A read takes as long as the fastest replica
+/// that it queries.
 fn reads(axes: Json) -> Json {
     json!({ "version": 2, "duration": "1s",
         "cluster": { "nodes": 3, "replication": { "r": 1, "quorum": "strict" }, "reads": { "ask": 1 }, "read_repair": "off",
@@ -16,8 +17,8 @@ fn reads(axes: Json) -> Json {
         "clients": [{ "name": "app", "rate": "300/s", "mix": { "get": 1 } }], "sweep": { "seeds": 5, "axes": axes } })
 }
 
-/// The least of two exponential times is exponential with half the mean, and a longer mean scales every quantile. The
-/// second case shares all its random numbers with the baseline, so only the histograms' rounding is left.
+/// The minimum of two exponential times is exponential with half the mean, and a longer mean scales every quantile. The
+/// `slow` case shares all its random numbers with the baseline, so only histogram rounding remains.
 #[test]
 #[ignore = "slow: a search"]
 fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
@@ -31,28 +32,28 @@ fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
         ("get.latency.p99_ms", [0.5, 3.0, 1.0]),
         ("get.count", [1.0, 1.0, 1.5]),
     ];
-    let (folder, mut held, mut widths) = (folder(&[("s.json", &scenario.to_string())]), [[0; 3]; 4], 0.0);
+    let (folder, mut covered, mut widths) = (folder(&[("s.json", &scenario.to_string())]), [[0; 3]; 4], 0.0);
     let options = String::from_iter(known.map(|(name, _)| format!(" --y {name}")));
-    // Intervals that hold in 95 % of sweeps stay under either limit with a chance of less than 0.4 %.
-    let (sweeps, least) = search_size((30, 25), (200, 180));
+    // With a true coverage of 95 %, the chance of falling below either threshold is less than 0.4 %.
+    let (sweeps, min_covered) = search_size((30, 25), (200, 180));
     for sweep in 0..sweeps {
         folder.ok(&format!("sweep s.json -q -j 1 -o out --force --seeds {}..{}", 5 * sweep + 1, 5 * sweep + 5));
         folder.ok(&format!("plot out --kind table --baseline case=base -o t.csv{options}"));
         let rows = folder.table("t.csv");
-        for ((name, ratios), held) in known.iter().zip(&mut held) {
-            for ((row, exact), held) in rows[1..].iter().zip(ratios).zip(held) {
+        for ((name, ratios), covered) in known.iter().zip(&mut covered) {
+            for ((row, exact), covered) in rows[1..].iter().zip(ratios).zip(covered) {
                 let [low, high] = ["low", "high"].map(|end| number(row, &format!("{name}.ratio.{end}")));
-                *held += usize::from((low..=high).contains(exact));
+                *covered += usize::from((low..=high).contains(exact));
                 widths += if *name == known[0].0 { (high - low) / exact } else { 0.0 };
             }
         }
     }
-    assert!(held.as_flattened().iter().all(|held| *held >= least), "{held:?}");
+    assert!(covered.as_flattened().iter().all(|covered| *covered >= min_covered), "{covered:?}");
     // Unpaired means of 1,500 exponential times would give 2 × 2.78 × √(2 / 1500) = 0.2.
     assert!(widths / f64::from(3 * sweeps) < 0.2, "{widths}");
 }
 
-/// Each read takes the constant time of its disk, and two trips of the client.
+/// Runs a sweep in which each read takes a constant disk time plus the client's round trip.
 fn constant() -> Folder {
     let mut scenario =
         reads(json!([{ "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "4ms", "8ms"] },
@@ -108,7 +109,7 @@ fn bars_stand_side_by_side_from_zero_and_keep_their_names_in_a_column() {
 #[ignore = "slow"]
 fn a_kind_or_baseline_that_cannot_apply_is_refused() {
     let folder = constant();
-    for (options, says) in [
+    for (options, message) in [
         ("--kind bars", "in --y"),
         ("--baseline disk=1ms", "in --y"),
         ("--y get.count --kind pie", "bars"),
@@ -122,7 +123,7 @@ fn a_kind_or_baseline_that_cannot_apply_is_refused() {
         ("--y get.count --baseline disk=1ms --baseline disk=4ms", "two values"),
         ("--figure latency-get --format latex", "only a table"),
     ] {
-        folder.refused(&format!("plot out {options}"), 2, says);
+        folder.refused(&format!("plot out {options}"), 2, message);
         assert!(!folder.join("figures").exists(), "{options}");
     }
 }

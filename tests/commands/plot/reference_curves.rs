@@ -1,4 +1,4 @@
-//! Reference curves: how their tables are read, and where they are drawn.
+//! Tests how `plot --reference` parses its table and where it draws the curves.
 
 use serde_json::json;
 
@@ -7,12 +7,12 @@ use super::publication::small;
 use super::trade_offs::{drawings, fixture, swept};
 use crate::common::Folder;
 
-/// These columns of the reference's points in a figure.
-fn drawn(folder: &Folder, options: &str, columns: &[&str], says: &str) -> String {
-    folder.exits(&format!("plot {options} --reference paper.csv -o data.csv"), 0, &[says]);
+/// Plots with `paper.csv` as the reference, and returns the given columns of the reference points.
+fn drawn(folder: &Folder, options: &str, columns: &[&str], message: &str) -> String {
+    folder.exits(&format!("plot {options} --reference paper.csv -o data.csv"), 0, &[message]);
     let rows = folder.table("data.csv");
-    let own = rows.iter().filter(|row| row["setting"].is_empty());
-    let points = own.map(|row| columns.iter().map(|column| &row[*column][..]).collect::<Vec<_>>().join(" "));
+    let reference_rows = rows.iter().filter(|row| row["setting"].is_empty());
+    let points = reference_rows.map(|row| columns.iter().map(|column| &row[*column][..]).collect::<Vec<_>>().join(" "));
     points.collect::<Vec<_>>().join("; ")
 }
 
@@ -20,26 +20,26 @@ fn drawn(folder: &Folder, options: &str, columns: &[&str], says: &str) -> String
 #[ignore = "slow"]
 fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables() {
     let folder = small();
-    let (one, two) = ("reference 1 0.5; reference 20 0.07", "A 1 0.5; A 20 0.07; B 2 0.3; B 9 0.1");
-    for (table, points, says) in [
-        ("x (s),y\n0.001,0.5\n0.02,0.07\n", one, ""),
-        ("x,y\nus,%\n1000,50\n0.02s,7\n", one, ""),
-        ("1, 0.5\n20, 0.07\n", one, "no header"),
-        ("# digitised\n1ms 50%\n20ms 7%\n", one, "no header"),
-        ("x,y\n1,0.5\n5,NaN\n20,0.07\nTotal,0.57\n", one, "1 point without"),
-        ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n20,0.07,9,0.1\n", two, "from line 1"),
+    let (one_curve, two_curves) = ("reference 1 0.5; reference 20 0.07", "A 1 0.5; A 20 0.07; B 2 0.3; B 9 0.1");
+    for (table, points, message) in [
+        ("x (s),y\n0.001,0.5\n0.02,0.07\n", one_curve, ""),
+        ("x,y\nus,%\n1000,50\n0.02s,7\n", one_curve, ""),
+        ("1, 0.5\n20, 0.07\n", one_curve, "no header"),
+        ("# digitised\n1ms 50%\n20ms 7%\n", one_curve, "no header"),
+        ("x,y\n1,0.5\n5,NaN\n20,0.07\nTotal,0.57\n", one_curve, "1 point without"),
+        ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n20,0.07,9,0.1\n", two_curves, "from line 1"),
         ("A,,B,\nX,Y,X,Y\n1,0.5,2,0.3\n,,9,0.1\n", "A 1 0.5; B 2 0.3; B 9 0.1", ""),
         ("x,y1,y2\n1,0.5,0.3\n", "reference 1 1 0.5; reference 2 1 0.3", ""),
-        ("label,x,y\nA,1,0.5\nA,20,0.07\nB,2,0.3\nB,9,0.1\nTotal,32,0.97\n", two, "summaries"),
-        ("x,y,system\n1,0.5,A\n2,0.3,B\n20,0.07,A\n9,0.1,B\n", two, "names of curves"),
-        ("A;1;0,5\nA;20;0,07\nB;2;0,3\nB;9;0,1\n", two, "series,x,y"),
+        ("label,x,y\nA,1,0.5\nA,20,0.07\nB,2,0.3\nB,9,0.1\nTotal,32,0.97\n", two_curves, "summaries"),
+        ("x,y,system\n1,0.5,A\n2,0.3,B\n20,0.07,A\n9,0.1,B\n", two_curves, "names of curves"),
+        ("A;1;0,5\nA;20;0,07\nB;2;0,3\nB;9;0,1\n", two_curves, "series,x,y"),
         ("series,x,y\nA,1,0.5\nmean,2,0.3\nmean,9,0.1\n", "A 1 0.5; mean 2 0.3; mean 9 0.1", ""),
         ("x,y\n1,50\n", "reference 1 50", "above 100%"),
     ] {
         folder.write("paper.csv", table);
-        assert_eq!(drawn(&folder, "s --figure trade-off-get", &["series", "x", "y"], says), points, "{table}");
+        assert_eq!(drawn(&folder, "s --figure trade-off-get", &["series", "x", "y"], message), points, "{table}");
     }
-    for (table, says) in [
+    for (table, message) in [
         ("x (kB),y\n1,0.5\n", "paper.csv:2: x"),
         ("x,y\n1,0.5\n2,3ms\n", "paper.csv:3: y"),
         ("x,y\n5m,0.5\n", "5min"),
@@ -47,7 +47,7 @@ fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables()
         ("1,2,0.5\n2,3,0.4\n", "series,x,y"),
     ] {
         folder.write("paper.csv", table);
-        folder.refused("plot s --figure trade-off-get --reference paper.csv", 2, says);
+        folder.refused("plot s --figure trade-off-get --reference paper.csv", 2, message);
     }
 }
 
@@ -56,7 +56,7 @@ fn a_reference_curve_is_drawn_on_top_in_the_matching_panel() {
     let mut scenario = fixture("vis", 1);
     scenario["duration"] = json!("1s");
     let folder = swept(&scenario);
-    // With R=1 or W=1 an operation takes no time, and the lines begin at the zero of a logarithmic axis.
+    // With R=1 or W=1 an operation takes no time, so the lines start at zero on a logarithmic axis.
     assert_legible(&drawings(&folder));
     folder.ok("plot out --figure trade-off-get --x-axis log --text -o curves.svg");
     assert!(folder.read("curves.svg").contains(">W=1</text>"));

@@ -1,4 +1,4 @@
-//! A label looks the same in all figures of its results.
+//! Tests that a label has the same line style in all figures of one set of results.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +15,10 @@ fn axis(dice: &mut Dice, name: &str) -> (Json, Vec<String>) {
         "rate" => ("clients.app.rate", json!(["200/s", "300/s", "400/s"])),
         _ => ("cluster.reads.order", json!(["random", "least_outstanding"])),
     };
-    let all = values.as_array_mut().expect("a list");
-    let by = dice.between(0, 1) as usize;
-    all.rotate_left(by);
-    let labels = all.iter().map(|value| value.as_str().map_or(value.to_string(), String::from)).collect();
+    let items = values.as_array_mut().expect("a list");
+    let rotation = dice.between(0, 1) as usize;
+    items.rotate_left(rotation);
+    let labels = items.iter().map(|value| value.as_str().map_or(value.to_string(), String::from)).collect();
     (json!({ "name": name, "path": path, "values": values }), labels)
 }
 
@@ -29,7 +29,7 @@ fn scenario(axes: &[Json]) -> Json {
         "measure": { "bucket": "250ms" }, "sweep": { "seeds": 2, "axes": axes } })
 }
 
-/// The colour and the dashes of each line of an SVG file that is neither black nor grey.
+/// Returns the colour and dash pattern of each SVG line that is neither black nor grey.
 fn strokes(svg: &str) -> BTreeSet<String> {
     let attribute =
         |line: &str, name: &str| Some(line.split_once(&format!(" {name}=\""))?.1.split_once('"')?.0.to_string());
@@ -41,7 +41,7 @@ fn strokes(svg: &str) -> BTreeSet<String> {
     lines.filter_map(stroke).collect()
 }
 
-/// The built-in figures, and each kind of custom figure by each axis.
+/// Returns the built-in figures, and each kind of custom figure grouped by each axis.
 fn all_figures(results: &Results, axes: &[&str], only: &[(String, String)]) -> Vec<Figure> {
     let mut scope = FigureScope::default();
     scope.only = only.to_vec();
@@ -76,16 +76,17 @@ fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
         let mut filters = vec![Vec::new()];
         for (name, values) in names.iter().zip(&values) {
             let pairs =
-                |from: usize| values[from..].iter().map(|one| (name.to_string(), one.clone())).collect::<Vec<_>>();
+                |from: usize| values[from..].iter().map(|value| (name.to_string(), value.clone())).collect::<Vec<_>>();
             filters.extend([pairs(1), pairs(values.len() - 1)]);
         }
         let mut seen = BTreeMap::<String, BTreeMap<usize, String>>::new();
-        for (only, figure) in
-            filters.iter().flat_map(|only| all_figures(&results, &names, only).into_iter().map(move |it| (only, it)))
+        for (only, figure) in filters
+            .iter()
+            .flat_map(|only| all_figures(&results, &names, only).into_iter().map(move |figure| (only, figure)))
         {
             let lines = BTreeSet::from_iter(figure.styles().into_iter().filter(|(name, _)| !name.is_empty()));
             let styles = BTreeSet::from_iter(lines.iter().map(|(_, style)| style));
-            // The curves have the lines of R in other panels than those of W.
+            // Trade-off figures may reuse a style, because the lines for R and for W are in different panels.
             assert!(
                 styles.len() == lines.len() || figure.name().starts_with("trade-off"),
                 "{} with {only:?}: {lines:?}",
@@ -120,14 +121,14 @@ fn a_style_is_drawn_alike_in_charts_grids_and_reports() {
     file["show"] = json!({ "style": ["least_outstanding=green,wedge,spaced", "nobody=red"] });
     let folder = swept(&file);
     for figure in ["--y get.latency --where rate=300/s", "--y get.latency.mean --x clients.app.rate"] {
-        let drawn = |options: &str| {
+        let render = |options: &str| {
             folder.ok(&format!("plot out {figure} --by order -o f.svg {options}"));
             Vec::from_iter(strokes(&folder.read("f.svg")))
         };
-        // The blue, green and pink of Okabe and Ito.
-        assert_eq!(drawn(""), ["#0072b2 solid", "#009e73 12 8"], "{figure}");
-        assert_eq!(drawn("--style random=pink"), ["#009e73 12 8", "#cc79a7 solid"], "{figure}");
-        assert_eq!(drawn("--where cluster.reads.order=least_outstanding"), ["#009e73 12 8"], "{figure}");
+        // Blue, green and pink from the Okabe-Ito palette.
+        assert_eq!(render(""), ["#0072b2 solid", "#009e73 12 8"], "{figure}");
+        assert_eq!(render("--style random=pink"), ["#009e73 12 8", "#cc79a7 solid"], "{figure}");
+        assert_eq!(render("--where cluster.reads.order=least_outstanding"), ["#009e73 12 8"], "{figure}");
     }
     let results = Results::open(folder.join("out")).expect("they were written");
     assert!(results.report().expect("it is made").contains("stroke-dasharray=\"12 8\""));

@@ -1,4 +1,4 @@
-//! What the figures of a sweep say: its harms, its answer and its curve; and what they cost to draw.
+//! Tests how the figures of a sweep show its harms, recommendation and load curve, and what they cost to draw.
 
 #![allow(clippy::disallowed_methods, reason = "valgrind counts the program's instructions")]
 
@@ -19,7 +19,7 @@ fn fixture(name: &str) -> Json {
     read_json(format!("tests/data/advice/{name}.json"))
 }
 
-/// A sweep on disk, what it printed, and its figures.
+/// A sweep on disk, with its standard output and figures.
 struct Swept {
     folder: Folder,
     screen: String,
@@ -37,7 +37,10 @@ impl Swept {
     }
 
     fn drawing(&self, name: &str) -> &Drawing {
-        self.drawings.iter().find(|one| one.caption().name == name).unwrap_or_else(|| panic!("no figure {name}"))
+        self.drawings
+            .iter()
+            .find(|drawing| drawing.caption().name == name)
+            .unwrap_or_else(|| panic!("no figure {name}"))
     }
 
     fn card(&self, name: &str) -> &Scorecard {
@@ -91,7 +94,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     assert!(count_with_terms(&card.notes, &["6 runs", "guarantee"]) > 0, "{:?}", card.notes);
 }
 
-/// A shorter sweep over load, whose bound breaks before the cluster collapses.
+/// Returns a shortened sweep over load, whose bound is violated before the cluster collapses.
 fn load_curve() -> Json {
     let mut scenario = fixture("load-curve");
     (scenario["warmup"], scenario["duration"]) = (json!("200ms"), json!("1.2s"));
@@ -121,7 +124,7 @@ fn a_sweep_over_load_has_a_curve_and_says_where_its_bound_breaks() {
     assert_eq!((&axis["unit"], &axis["numbers"]), (&json!("per_s"), &json!([4_000.0, 500.0, 1_000.0])));
 }
 
-/// The example of quorums with N = 3, a thirtieth of its operations, and bounds.
+/// Returns the `nrw-tradeoff` example with N = 3, a thirtieth of its operations, and bounds.
 fn small_quorum_example() -> Json {
     let mut scenario = read_json("scenarios/nrw-tradeoff.json");
     for (field, value) in [("warmup", "100ms"), ("duration", "1.5s"), ("settle", "1s")] {
@@ -178,7 +181,8 @@ fn the_scorecard_shows_named_quorum_levels() {
     assert_eq!(labels, ["3/one/2", "3/quorum/2"]);
 }
 
-/// The instructions of `plot` and of `report` for so many tens of settings. Unlike a time, they do not depend on other load.
+/// Returns the instruction counts of `plot` and `report` for `10 * tens` settings. Unlike timings, they do not depend
+/// on machine load.
 fn drawing_costs(tens: usize) -> [f64; 2] {
     let mut scenario = fixture("sweep-1000");
     scenario["sweep"]["axes"][0]["values"].as_array_mut().expect("a list").truncate(tens);

@@ -1,4 +1,4 @@
-//! Tables as files, and a scenario that holds all options of its figures.
+//! Tests table files, and figure options stored in a scenario's `show` section.
 
 #![allow(clippy::disallowed_methods, reason = "tests start a shell, LaTeX and Poppler")]
 
@@ -10,7 +10,7 @@ use crate::common::{Folder, PROGRAM, folder, one_line, read};
 
 const LABELS: [&str; 3] = ["50% a_b & c\\d", "[x]*{y}$#|λ--", "=1+1"];
 
-/// With R = 1 a few reads are stale, and in most runs none.
+/// Returns a sweep whose labels need escaping. With R = 1 a few reads are stale, and in most runs none.
 fn odd_labels() -> Json {
     let points = LABELS.iter().zip(1..).map(|(label, r)| json!({ "label": label, "set": { "r": r } }));
     json!({ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1, "quorum": "strict" } },
@@ -28,23 +28,25 @@ fn the_table_has_the_numbers_of_the_screen() {
     folder.ok("plot out --kind table");
     let (rows, summary) = (folder.table("figures/table.csv"), folder.json("out/summary.json"));
     let columns: Vec<_> =
-        summary["columns"].as_array().expect("a list").iter().filter(|one| one["is_hidden"] != true).collect();
+        summary["columns"].as_array().expect("a list").iter().filter(|column| column["is_hidden"] != true).collect();
     assert!(columns.len() > 3 && rows.len() == 3 && rows[0].len() == 2 + 3 * columns.len(), "{rows:?}");
     for column in columns {
-        let (of, narrowed) = (column["of"].as_str().expect("a name"), column["narrowed"].as_str().unwrap_or(""));
+        let (metric, narrowed) = (column["of"].as_str().expect("a name"), column["narrowed"].as_str().unwrap_or(""));
         let names = [
-            format!("{of} {narrowed}"),
-            format!("{of}_ms {narrowed}"),
-            format!("{of}_per_s"),
-            format!("harms.{of}.fraction {narrowed}"),
+            format!("{metric} {narrowed}"),
+            format!("{metric}_ms {narrowed}"),
+            format!("{metric}_per_s"),
+            format!("harms.{metric}.fraction {narrowed}"),
         ];
-        let name = names.iter().map(|name| name.trim()).find(|name| rows[0].contains_key(*name)).expect(of);
+        let name = names.iter().map(|name| name.trim()).find(|name| rows[0].contains_key(*name)).expect(metric);
         for (row, cell) in rows.iter().zip(column["cells"].as_array().expect("a list")) {
-            // A time that has not ended is `inf` in CSV and `null` in JSON.
-            let own = row[name].parse::<f64>().ok().filter(|value| value.is_finite());
+            // An unfinished time is `inf` in CSV and `null` in JSON.
+            let exported = row[name].parse::<f64>().ok().filter(|value| value.is_finite());
             let stored = cell["value"].as_f64();
-            let agree = own.zip(stored).map_or(own == stored, |(own, stored)| (own - stored).abs() <= 1e-3 * stored);
-            assert!(agree, "{name}: {own:?} against {stored:?}");
+            let agree = exported
+                .zip(stored)
+                .map_or(exported == stored, |(exported, stored)| (exported - stored).abs() <= 1e-3 * stored);
+            assert!(agree, "{name}: {exported:?} against {stored:?}");
         }
     }
     let [low, stale, high] =
@@ -136,7 +138,7 @@ fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
 #[test]
 fn a_wrong_option_in_show_is_an_error_before_any_run() {
     let folder = with_reference();
-    for (set, says) in [
+    for (set, message) in [
         ("width=84", "like 84mm"),
         ("width=2mm", "from 50mm"),
         ("format=latex", "figures.0.format"),
@@ -148,14 +150,14 @@ fn a_wrong_option_in_show_is_an_error_before_any_run() {
         scenario["show"]["figures"][0][field] =
             if value.starts_with('{') { serde_json::from_str(value).expect("JSON") } else { json!(value) };
         folder.write("wrong.json", scenario.to_string());
-        folder.refused("validate wrong.json", 2, says);
+        folder.refused("validate wrong.json", 2, message);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_ranking_prefers_reads_without_siblings_unless_it_is_told_otherwise() {
-    // Blind writes to one key leave siblings, and to a million keys hardly any.
+    // Blind writes to one key create siblings, but writes spread over many keys create hardly any.
     let folder = folder(&[(
         "s.json",
         r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "dotted" }, "expect": ["ops.success > 50%"],

@@ -1,4 +1,5 @@
-//! What the curves, the grid, the visibility and the latency distribution say of real sweeps.
+//! Tests the trade-off curves, quorum grid, visibility curves and latency distribution of simulated sweeps. Also has
+//! helpers shared by the other `plot` tests.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ pub fn fixture(name: &str, seeds: u64) -> Json {
     scenario
 }
 
-/// A folder with the scenario as `s.json`, and its results in `out`.
+/// Runs a sweep. Returns a folder with the scenario in `s.json` and the results in `out`.
 pub fn swept(scenario: &Json) -> Folder {
     let folder = folder(&[("s.json", &scenario.to_string())]);
     folder.ok("sweep s.json -q -o out");
@@ -50,7 +51,7 @@ fn each_setting_is_plotted_and_visibility_matches_the_prediction() {
     folder.write("wars.csv", folder.ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
     folder.ok("plot out --format csv --percentile 99 --reference wars.csv");
     let (marks, settings) = (folder.table("figures/trade-off.csv"), folder.table("out/summary.csv"));
-    // In each half, N × N marks for N = 3 and 5.
+    // Each half has N × N points, for N = 3 and 5.
     assert_eq!(marks.len(), 2 * (9 + 25));
     for mark in &marks {
         let setting = &settings[number(mark, "setting") as usize];
@@ -89,18 +90,18 @@ fn guaranteed_zero_stale_reads_are_marked_differently_from_none_observed() {
     assert!((0..18).any(|setting| zero(setting) == Some(("none seen", "0"))), "some zeros are luck");
     let (curves, grids) = curves_and_grids(&all);
     for dot in curves.panels().flat_map(|panel| panel.dots()) {
-        let words = zero(dot.point.setting.expect("of a setting")).map(|(words, _)| words);
+        let label = zero(dot.point.setting.expect("of a setting")).map(|(label, _)| label);
         assert_eq!(
-            (dot.zero_band.map(|shelf| &curves.zero_bands[shelf][..]), dot.is_hollow),
-            (words, words != Some("never"))
+            (dot.zero_band.map(|band| &curves.zero_bands[band][..]), dot.is_hollow),
+            (label, label != Some("never"))
         );
     }
     let Drawing::Scorecard(card) = &all[0] else { panic!("the scorecard comes first") };
     for cell in grids.sections[0].grids.iter().flat_map(|grid| &grid.cells).flatten().flatten() {
-        let said = (&card.rows[cell.setting as usize].cells[2].text[..], &cell.text[..]);
-        assert_eq!((cell.value == Some(0.0)).then_some(said), zero(cell.setting));
+        let labels = (&card.rows[cell.setting as usize].cells[2].text[..], &cell.text[..]);
+        assert_eq!((cell.value == Some(0.0)).then_some(labels), zero(cell.setting));
     }
-    // With N=3 and W=3 every zero is guaranteed, so there is no doubt to state.
+    // With N=3 and W=3 every zero is guaranteed, so the caption needs no caveat.
     let caption =
         folder.exits("plot out --figure quorums --format svg --no-title --where n=3 --where w=3", 0, &["3 settings"]);
     assert!(!caption.contains("may still"), "{caption}");
@@ -112,9 +113,9 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     let folder = swept(&fixture("untidy", 1));
     let mut all = drawings(&folder);
     assert_legible(&all);
-    assert_eq!([0, 1].map(|at| all[at].caption().name), ["fault-quorums", "fault-trade-off"]);
+    assert_eq!([0, 1].map(|index| all[index].caption().name), ["fault-quorums", "fault-trade-off"]);
     all.drain(..2);
-    assert_eq!([2, 3].map(|at| all[at].caption().name), ["quorums", "trade-off"]);
+    assert_eq!([2, 3].map(|index| all[index].caption().name), ["quorums", "trade-off"]);
     let (curves, grids) = curves_and_grids(&all);
     assert_eq!(curves.x[0].scale, Scale::Log);
     for panel in curves.panels() {
@@ -126,7 +127,7 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
             "{panel:?}"
         );
     }
-    // Of six copies, LOCAL_QUORUM reads two of one region's three. Only EACH_QUORUM and ALL must have written one of them.
+    // Of six replicas, LOCAL_QUORUM reads two of one region's three. Only EACH_QUORUM and ALL writes must overlap them.
     let overlap: Vec<bool> =
         grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_past_boundary).collect();
     assert_eq!(overlap, [false, false, false, false, true, true]);

@@ -1,4 +1,4 @@
-//! Which failure becomes a regression test, and what that test takes from its base.
+//! Tests which failure becomes a regression test, and what that test inherits from its base.
 
 use serde_json::{Value as Json, json};
 

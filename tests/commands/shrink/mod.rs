@@ -1,5 +1,5 @@
-//! `shrink`: random faults and clients can be written as script steps without changing the run, and the shrunk scenario
-//! is small and still fails.
+//! Tests `shrink`: random faults and clients can be converted to script steps without changing the run, and the shrunk
+//! scenario is small and still fails.
 
 #![allow(clippy::disallowed_methods, reason = "a test starts the program and looks at its files")]
 
@@ -31,27 +31,27 @@ fn build(spec: &Spec) -> Built {
     run_config(spec, spec.seed.0, &loaded.files).unwrap_or_else(|errors| panic!("{errors:?}\n{text}"))
 }
 
-/// Digest and requests of a run.
+/// Runs a scenario, and returns its digest and recorded requests.
 fn simulated(built: &Built) -> (u128, Recorder) {
     let mut recorder = Recorder::default();
     let end = cluster::run(&built.config, &mut [&mut recorder]);
     (end.digest, recorder)
 }
 
-/// What a client saw of a request: when it left, what it was, its key, where it went, when and how it ended.
+/// A request as its client saw it: start time, kind, key, contacted node, and end time with outcome.
 type Seen = (u64, OpKind, String, Option<String>, Option<(u64, Outcome)>);
 
 fn seen(built: &Built, request: &Request) -> Seen {
     let config = &built.config;
     let via = request.via.map(|node| config.node_names[node.index()].clone());
-    let ended = request.ended.map(|(at, outcome)| (at.0, outcome));
+    let ended = request.ended.map(|(time, outcome)| (time.0, outcome));
     (request.began_at.0, request.kind, config.keys.name(request.key), via, ended)
 }
 
 fn all_seen(built: &Built, recorder: &Recorder) -> Vec<Seen> {
-    let mut all: Vec<Seen> = recorder.requests.iter().map(|request| seen(built, request)).collect();
-    all.sort();
-    all
+    let mut observed: Vec<Seen> = recorder.requests.iter().map(|request| seen(built, request)).collect();
+    observed.sort();
+    observed
 }
 
 const CLASSES: [&str; 9] = ["crash", "pause", "slow", "cut", "link", "skew", "wipe", "join", "leave"];
@@ -60,17 +60,17 @@ fn spec(tree: &Json) -> Spec {
     decoded(tree).expect("it is a scenario")
 }
 
-/// A scenario under faults of these classes.
-fn under_chaos(seed: u64, on: &[&str], shape: &str) -> Spec {
+/// Returns a scenario with random faults of the classes in `enabled`.
+fn under_chaos(seed: u64, enabled: &[&str], shape: &str) -> Spec {
     let mut chaos = json!({ "from": "1s", "present": 1, "down_at_once": 2 });
     for class in CLASSES {
         let every = json!({ "exponential": { "mean": "1500ms" } });
-        let lasts = json!({ "uniform": { "min": "200ms", "max": "2s" } });
+        let duration = json!({ "uniform": { "min": "200ms", "max": "2s" } });
         chaos[class] = match class {
-            _ if !on.contains(&class) => json!("off"),
+            _ if !enabled.contains(&class) => json!("off"),
             "wipe" => json!({ "every": every, "fraction": 0.5 }),
             "join" | "leave" => json!({ "every": { "exponential": { "mean": "4s" } } }),
-            "crash" => json!({ "every": every, "for": lasts, "disk": { "kept": 1, "tail_lost": 1, "lost": 1 } }),
+            "crash" => json!({ "every": every, "for": duration, "disk": { "kept": 1, "tail_lost": 1, "lost": 1 } }),
             "cut" => {
                 let others = ["halves", "isolate", "one_way", "bridge", "majorities_ring"];
                 let weight = |name: &&str| (name.to_string(), json!(u8::from(*name == shape || shape == "any")));
@@ -78,12 +78,12 @@ fn under_chaos(seed: u64, on: &[&str], shape: &str) -> Spec {
                 if shape == "any" {
                     weights.insert("majorities_ring".into(), json!(0));
                 }
-                json!({ "every": every, "for": lasts, "shapes": weights, "among": ["all", "clients"] })
+                json!({ "every": every, "for": duration, "shapes": weights, "among": ["all", "clients"] })
             }
             "link" => {
-                json!({ "every": every, "for": lasts, "slower": 2, "extra": { "exponential": { "mean": "1ms" } } })
+                json!({ "every": every, "for": duration, "slower": 2, "extra": { "exponential": { "mean": "1ms" } } })
             }
-            _ => json!({ "every": every, "for": lasts }),
+            _ => json!({ "every": every, "for": duration }),
         };
     }
     if shape == "majorities_ring" {
@@ -103,16 +103,16 @@ fn under_chaos(seed: u64, on: &[&str], shape: &str) -> Spec {
 #[test]
 fn random_faults_written_as_script_steps_give_the_same_run() {
     let mut steps_seen = 0;
-    let mut compare = |spec: &Spec, what: &str| {
+    let mut compare = |spec: &Spec, case: &str| {
         let built = build(spec);
         let written = faults::without_chaos(spec, &built);
         assert!(written.chaos.is_none());
         let rebuilt = build(&written);
         let mut windows = rebuilt.config.windows.clone();
-        // Only a script is followed by a recovery under load.
+        // Only scripted faults get a `recovery` window under load.
         windows.retain(|window| window.name != "recovery" || built.config.windows.contains(window));
-        assert_eq!(windows, built.config.windows, "{what}: drawn faults are no windows");
-        assert_eq!(simulated(&built).0, simulated(&rebuilt).0, "{what}: {written}");
+        assert_eq!(windows, built.config.windows, "{case}: drawn faults are no windows");
+        assert_eq!(simulated(&built).0, simulated(&rebuilt).0, "{case}: {written}");
         steps_seen += rebuilt.config.steps.len() - 1;
     };
     for seed in 1..=2 {
@@ -139,7 +139,7 @@ fn a_majorities_ring_partition_written_as_several_cuts_gives_the_same_responses(
     }
 }
 
-/// A scenario with these fields of its one group, under a crash and a lossy link.
+/// Returns a scenario with a crash, a lossy link and a partition, whose only client group has the fields of `group`.
 fn with_group(group: &Json) -> Spec {
     let mut users = json!({ "name": "users", "count": 3, "keys": { "uniform": { "count": 10 } } });
     for (name, value) in group.as_object().expect("it has fields") {
@@ -161,19 +161,19 @@ fn with_group(group: &Json) -> Spec {
 }
 
 /// Asserts that the clients' operations have the same results when a script issues them instead.
-fn compare_written_clients(spec: &Spec, what: &str) -> Vec<Seen> {
+fn compare_written_clients(spec: &Spec, case: &str) -> Vec<Seen> {
     let built = build(spec);
     let (_, recorder) = simulated(&built);
     let written = requests::without_clients(spec, &built, &recorder).expect("the clients can be written");
     assert!(written.clients.is_empty());
     let rebuilt = build(&written);
-    let (one, other) = (all_seen(&built, &recorder), all_seen(&rebuilt, &simulated(&rebuilt).1));
-    assert!(one.len() > 50, "{what}: {} requests", one.len());
-    assert_eq!(one.len(), other.len(), "{what}");
-    for (one, other) in one.iter().zip(&other) {
-        assert_eq!(one, other, "{what}");
+    let (original, scripted) = (all_seen(&built, &recorder), all_seen(&rebuilt, &simulated(&rebuilt).1));
+    assert!(original.len() > 50, "{case}: {} requests", original.len());
+    assert_eq!(original.len(), scripted.len(), "{case}");
+    for (original, scripted) in original.iter().zip(&scripted) {
+        assert_eq!(original, scripted, "{case}");
     }
-    one
+    original
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn read(path: &Path) -> Spec {
     read
 }
 
-/// Reads go stale under a sloppy quorum when replicas are cut off, among much else that happens.
+/// Returns a scenario in which partitions cause stale reads under a sloppy quorum, among much unrelated activity.
 fn stale() -> Json {
     json!({
         "version": 1, "duration": "12s", "settle": "2s",
@@ -257,9 +257,9 @@ fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
     let shrink = |jobs: &str, out: &str| {
         run(&["shrink", "stale.json", "--seed", "3", "--setting", "1", "-j", jobs, "-o", out, "--budget", "300"], path)
     };
-    let one = shrink("1", "one.json");
-    assert_eq!(status(&one), 0, "{}", said(&one));
-    assert!(said(&one).contains("stale.reads") && said(&one).contains("is still violated"), "{}", said(&one));
+    let serial = shrink("1", "one.json");
+    assert_eq!(status(&serial), 0, "{}", said(&serial));
+    assert!(said(&serial).contains("stale.reads") && said(&serial).contains("is still violated"), "{}", said(&serial));
     let tree = read(&path.join("one.json"));
     let (operations, faults) = script::counts(&tree);
     let built = build(&tree);
@@ -271,19 +271,19 @@ fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
     );
     assert!(tree.clients.is_empty() && tree.chaos.is_none() && tree.sweep.axes.is_empty(), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
-    // The file alone proves the failure, with its own seed.
+    // The file alone reproduces the failure, with its own seed.
     let output = run(&["run", "one.json", "-q"], path);
     assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
     let validate = run(&["validate", "one.json"], path);
     assert_eq!(status(&validate), 0, "{}", said(&validate));
-    // How many are tried together does not matter.
-    let three = shrink("3", "three.json");
-    assert_eq!(status(&three), 0, "{}", said(&three));
+    // The result does not depend on the number of jobs.
+    let parallel = shrink("3", "three.json");
+    assert_eq!(status(&parallel), 0, "{}", said(&parallel));
     assert_eq!(text, std::fs::read_to_string(path.join("three.json")).expect("it is there"));
-    assert_eq!(said(&one).replace("one.", "x."), said(&three).replace("three.", "x."));
-    let picture = std::fs::read_to_string(path.join("one.svg")).expect("its diagram is there");
-    assert!(picture.starts_with("<svg") && said(&one).contains("its diagram is one.svg"), "{}", said(&one));
-    // A file that is there stays as it is.
+    assert_eq!(said(&serial).replace("one.", "x."), said(&parallel).replace("three.", "x."));
+    let diagram = std::fs::read_to_string(path.join("one.svg")).expect("its diagram is there");
+    assert!(diagram.starts_with("<svg") && said(&serial).contains("its diagram is one.svg"), "{}", said(&serial));
+    // An existing file is not overwritten.
     let again = shrink("1", "one.json");
     assert_eq!(status(&again), 4, "{}", said(&again));
     assert!(said(&again).contains("--force"), "{}", said(&again));
@@ -329,9 +329,10 @@ fn shrinking_preserves_the_violated_property() {
     assert!(nodes <= 6 && operations <= 10 && faults <= 4, "{text}");
     let output = run(&["run", "stale-3-regular.json", "-q"], path);
     assert_eq!(status(&output), 0, "{}\n{text}", said(&output));
-    // With what would mend it the file says that it is mended.
-    let mended = ["run", "stale-3-regular.json", "-q", "-o", "mended", "--set", "script=[]", "--set", "duration=1s"];
-    assert_eq!(status(&run(&mended, path)), 3, "without operations nothing can be judged");
+    // Without its script, the file no longer reproduces the violation.
+    let without_script =
+        ["run", "stale-3-regular.json", "-q", "-o", "mended", "--set", "script=[]", "--set", "duration=1s"];
+    assert_eq!(status(&run(&without_script, path)), 3, "without operations nothing can be judged");
 }
 
 #[test]
@@ -360,7 +361,7 @@ fn a_violated_expectation_of_a_step_is_shrunk() {
     let path = directory.path();
     let output = run(&["shrink", "lost.json"], path);
     assert_eq!(status(&output), 0, "{}", said(&output));
-    // A step without a name is known by its number.
+    // An unnamed step is identified by its index.
     let shrunk = read(&path.join("lost-1-step-2.json"));
     let left = shrunk.to_string();
     assert!(matches!(&shrunk.cluster.nodes, Nodes::List(nodes) if nodes.len() == 3), "{left}");
@@ -392,7 +393,8 @@ fn clients_that_cannot_be_written_out_are_shrunk_as_clients() {
     assert!(script::counts(&shrunk).1 <= 1, "{shrunk}");
 }
 
-/// Shrinks a read that overtakes the session's own write, which takes unlucky delays. Returns the directory of `small.json`.
+/// Shrinks a read that overtakes the session's own write, which needs unlucky delays. Returns the folder with
+/// `small.json`.
 fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
     let tree = json!({
         "version": 1, "duration": "2s", "cluster": cluster, "network": network,
@@ -409,7 +411,7 @@ fn shrunk_race(cluster: &Json, network: &Json) -> Folder {
 /// A part of the caveat that a shrunk file may not reproduce its failure in this build.
 const OTHER_BUILD: &str = "another build";
 
-/// Status and output of a run, in one line.
+/// Runs `file`, and returns the exit status and stdout joined into one line.
 fn verdict(file: &str, more: &[&str], directory: &Path) -> (i32, String) {
     let output = run(&[&["run", file, "--force", "-o", "out"], more].concat(), directory);
     (status(&output), one_line(&text(&output.stdout)))
@@ -425,7 +427,7 @@ fn a_race_is_shrunk_with_fixed_delays_and_fails_under_any_seed() {
         let small = read(&directory.path().join("small.json"));
         assert!(small.digest.is_none() && small.script.iter().all(|step| step.draws.is_none()), "{small}");
         assert_eq!(small.to_string().matches("\"legs\"").count(), 1, "only the write needs any: {small}");
-        // Other seeds stand for a build that draws other numbers.
+        // Other seeds stand in for a build that samples different random numbers.
         let (status, printed) = verdict("small.json", &["--seeds", "1000..1099"], directory.path());
         assert_eq!(status, 0, "{small}\n{printed}");
         let (status, printed) = verdict("small.json", &["--set", "cluster.replication.w=3"], directory.path());
@@ -436,7 +438,8 @@ fn a_race_is_shrunk_with_fixed_delays_and_fails_under_any_seed() {
 #[test]
 #[ignore = "slow"]
 fn shrinking_removes_a_whole_chain_of_irrelevant_operations() {
-    // The write reaches one replica, and the last read asks another. Each read between waits for the one before.
+    // The write reaches one replica, and the last read queries another. Each read in between waits for the previous
+    // one.
     let first = json!({ "name": "s0", "client": "a", "at": "0s", "put": { "key": "k", "value": "v", "via": "n1", "reaches": ["n1"] } });
     let read = |number: u32, key: &str| json!({ "name": format!("s{number}"), "client": "a", "after": format!("s{}", number - 1), "get": { "key": key, "via": "n2" } });
     let script: Vec<Json> =
@@ -455,7 +458,7 @@ fn shrinking_removes_a_whole_chain_of_irrelevant_operations() {
 #[test]
 #[ignore = "slow"]
 fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
-    // A step cannot set how long a disk takes.
+    // A script step cannot fix the disk latency.
     let storage = json!({ "write": { "exponential": { "mean": "5ms" } }, "workers": "unlimited" });
     let cluster = json!({ "nodes": 3, "replication": { "r": 1, "w": 1 }, "storage": storage });
     let directory = shrunk_race(&cluster, &json!({ "within_region": "1ms" }));
@@ -465,7 +468,7 @@ fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
     let (status, printed) = verdict("small.json", &[], path);
     assert!(status == 0 && printed.contains(&digest.to_string()), "{small}\n{printed}");
 
-    // Another seed in the file stands for a build that draws other numbers.
+    // Changing the file's seed stands in for a build that samples different random numbers.
     let mut printed = (2..100).filter_map(|seed| {
         std::fs::write(path.join("later.json"), Spec { seed: Seed(seed), ..small.clone() }.to_string())
             .expect("writable");
@@ -496,29 +499,29 @@ fn a_failing_step_mentions_another_build_if_the_recorded_digest_differs() {
 #[test]
 fn a_file_that_an_earlier_release_shrank_is_not_called_fixed() {
     let mut tree: Json = serde_json::from_str(include_str!("../../data/compat/old-shrunk.json")).expect("it is JSON");
-    let doubts = |tree: &Json| {
+    let has_caveat = |tree: &Json| {
         let (status, printed) = verdict("x.json", &[], folder("x.json", tree).path());
         assert!(status == 1 && printed.contains("no violation was found"), "{printed}");
         printed.contains(OTHER_BUILD)
     };
-    assert!(doubts(&tree));
+    assert!(has_caveat(&tree));
     tree["script"][0]["draws"] = Json::Null;
     tree["script"][1]["at"] = json!("500ms");
-    assert!(doubts(&tree), "its delays are still drawn");
+    assert!(has_caveat(&tree), "its delays are still drawn");
     tree["network"]["within_region"] = json!("1ms");
-    assert!(!doubts(&tree));
+    assert!(!has_caveat(&tree));
 }
 
 #[test]
 fn bad_usage_is_refused() {
-    let held = json!({ "version": 1, "cluster": { "nodes": 3 },
+    let passing = json!({ "version": 1, "cluster": { "nodes": 3 },
         "script": [ { "at": "0s", "client": "ann", "get": { "key": "K" }, "expect": { "outcome": "ok" } } ],
         "expect": [ { "metric": "get.count", "equals": 1 }, { "property": "minimal_movement", "must": "break" } ] });
-    let directory = folder("held.json", &held);
-    let refused = |arguments: &[&str], says: &str| {
+    let directory = folder("held.json", &passing);
+    let refused = |arguments: &[&str], message: &str| {
         let output = run(arguments, directory.path());
         assert_eq!(status(&output), 2, "{arguments:?}: {}", said(&output));
-        assert!(said(&output).contains(says), "{arguments:?}: {}", said(&output));
+        assert!(said(&output).contains(message), "{arguments:?}: {}", said(&output));
         assert!(output.stdout.is_empty());
     };
     refused(&["shrink", "held.json"], "nothing is violated");
@@ -538,8 +541,10 @@ fn a_shrunk_scenario_has_no_fault_without_effect() {
     folder.ok("shrink s.json --chaos --seed 1 --set cluster.replication.quorum=sloppy -o small.json");
     folder.ok("replay small.json");
     let small = folder.json("small.json");
-    for (at, _) in small["script"].as_array().unwrap().iter().enumerate().filter(|(_, step)| step["client"].is_null()) {
-        folder.exits(&format!("replay small.json --set script.{at}=null"), 1, &[]);
+    for (index, _) in
+        small["script"].as_array().unwrap().iter().enumerate().filter(|(_, step)| step["client"].is_null())
+    {
+        folder.exits(&format!("replay small.json --set script.{index}=null"), 1, &[]);
     }
 }
 

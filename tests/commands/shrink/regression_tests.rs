@@ -1,11 +1,12 @@
-//! A regression test extends the user's file, and follows its cluster both ways.
+//! Tests that a regression test extends the user's file, so that it passes when the bug is fixed there and fails when
+//! it returns.
 
 use serde_json::{Value as Json, json};
 
 use crate::common::outcomes::exits;
 use crate::common::{Folder, copy_of, entries, folder};
 
-/// Runs a test with its base as it is, mended, and as it was.
+/// Asserts that `test` fails with its buggy base, passes with the fix, and fails again once the fix is reverted.
 #[track_caller]
 fn is_red_green_red(folder: &Folder, test: &str, base: &str, (bug, fix): (&str, &str)) {
     let buggy = folder.read(base);
@@ -32,10 +33,10 @@ fn a_shrunk_test_has_no_cluster_and_names_its_base_from_its_own_folder() {
     assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../../../lww.json", null]));
     assert!(has_control_steps(&test), "{test}");
     is_red_green_red(&folder, "tests/of/today/lost.json", "lww.json", LAST_WRITE_WINS);
-    // A field of the test wins.
-    let mut mended = test;
-    mended["cluster"] = json!({ "versioning": "dotted" });
-    folder.write("tests/of/today/lost.json", mended.to_string());
+    // A field in the test overrides the base.
+    let mut fixed = test;
+    fixed["cluster"] = json!({ "versioning": "dotted" });
+    folder.write("tests/of/today/lost.json", fixed.to_string());
     exits(&folder, "run tests/of/today/lost.json --force", 0, &[]);
 }
 
@@ -55,7 +56,7 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
       "storage": { "flush": "10s" } }, "clients": [ { "rate": "9/s", "mix": { "put": 1 } } ], "chaos": ["crash"], "expect": ["lost.writes = 0"] }"#;
     folder.write("base.json", base);
     folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
-    // The usual clients have updates, of which last write wins loses one.
+    // The default clients issue updates, of which last write wins would lose one.
     exits(
         &folder,
         "check test.json --exhaustive --faults 1",
@@ -68,10 +69,10 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
 #[ignore = "slow"]
 fn a_test_keeps_its_setting_and_its_overrides_and_says_so() {
     let folder = copy_of(&["verdicts"]);
-    let swept = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
-    folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, swept));
-    let said = "the test sets cluster.nodes, cluster.replication.r itself";
-    exits(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[said]);
+    let sweep_fields = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
+    folder.write("lww.json", folder.read("lww.json").replace(r#""version": 2"#, sweep_fields));
+    let notice = "the test sets cluster.nodes, cluster.replication.r itself";
+    exits(&folder, "shrink lww.json --where r=1 --set cluster.nodes=4 --test -o test.json", 0, &[notice]);
     let test = folder.json("test.json");
     assert_eq!(json!([test["version"], test["cluster"]]), json!([1, { "nodes": 4, "replication": { "r": 1 } }]));
     is_red_green_red(&folder, "test.json", "lww.json", LAST_WRITE_WINS);

@@ -1,13 +1,14 @@
-//! Sequence diagrams show the faults and background messages that touch their keys, and mark what was violated.
+//! Tests that sequence diagrams show the faults and background messages that affect their keys, and highlight
+//! violations.
 //!
-//! All formats are drawn from the same rows, so the tests read the one that is text.
+//! All formats are rendered from the same rows, so most tests read the Mermaid text.
 
 use crate::common::{self, folder};
 
 const LOST_WRITE: &str = "tests/data/traces/lost-write-diagram.json";
 const MARK: &str = "rect rgba(";
 
-/// A write, on a cluster in which nothing but the script's own steps repairs anything. `D` is no replica of `K`.
+/// A write to a cluster in which only the script's own steps repair anything. `D` is not a replica of `K`.
 const SCRIPT: &str = r#"{ "version": 1, "settle": "5s",
   "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "dotted",
     "hints": "off", "read_repair": "off", "anti_entropy": "off", "replication": { "quorum": "strict" } },
@@ -36,15 +37,15 @@ fn assert_in_order(diagram: &str, parts: &[&str]) {
 
 #[test]
 fn a_lost_write_is_drawn_with_the_crashes_that_lost_it() {
-    let story = ["n5 crashes", "ok n1:1", "n1 crashes, loses k37 = v10 n1:1", "n3 crashes, loses k37", "is LOST"];
+    let sequence = ["n5 crashes", "ok n1:1", "n1 crashes, loses k37 = v10 n1:1", "n3 crashes, loses k37", "is LOST"];
     for filter in [&[][..], &["--lost"], &["--key", "k37"]] {
-        let story = if filter == ["--lost"] { &story[1..] } else { &story[..] };
-        assert_in_order(&traced(LOST_WRITE, "mermaid", filter), story);
+        let sequence = if filter == ["--lost"] { &sequence[1..] } else { &sequence[..] };
+        assert_in_order(&traced(LOST_WRITE, "mermaid", filter), sequence);
     }
     let violated = "VIOLATED no_lost_acknowledged_writes: ";
     assert_in_order(&traced(LOST_WRITE, "mermaid", &[]), &[MARK, "is LOST", "n1 restarts", MARK, violated]);
     let svg = traced(LOST_WRITE, "svg", &[]);
-    assert_in_order(&svg, &story);
+    assert_in_order(&svg, &sequence);
     assert!(svg.contains(violated), "{svg}");
 }
 
@@ -62,12 +63,12 @@ fn wipes_pauses_and_cuts_after_the_last_message_are_drawn() {
     let steps = r#"{ "at": "1s", "wipe": { "nodes": "B" } }, { "at": "2s", "for": "100ms", "pause": { "nodes": "C" } },
         { "at": "3s", "for": "100ms", "cut": { "between": ["A", "B"] } }, { "at": "4s", "crash": { "nodes": "D" } }"#;
     let all = scripted(steps, &[]);
-    let story = ["1000 ms", "B is wiped, loses K = v1", "C pauses", "C resumes", "begins: cut", "ends: cut"];
-    assert_in_order(&all, &story);
+    let sequence = ["1000 ms", "B is wiped, loses K = v1", "C pauses", "C resumes", "begins: cut", "ends: cut"];
+    assert_in_order(&all, &sequence);
     assert!(all.contains("begins: crash of D") && !all.contains("ends: crash"), "D stays down: {all}");
-    let of_key = scripted(steps, &["--key", "K"]);
-    assert_in_order(&of_key, &story);
-    assert!(!of_key.contains("crash"), "D has nothing to do with K: {of_key}");
+    let key_diagram = scripted(steps, &["--key", "K"]);
+    assert_in_order(&key_diagram, &sequence);
+    assert!(!key_diagram.contains("crash"), "D has nothing to do with K: {key_diagram}");
     assert!(!scripted(steps, &["--op", "p"]).contains("wiped"), "the write is over and survives");
 }
 
@@ -86,8 +87,8 @@ fn an_anti_entropy_batch_is_labelled_with_the_key_of_the_diagram() {
         let diagram = scripted(wipe, &[&repaired[..], &filter].concat());
         assert_in_order(&diagram, &["B is wiped, loses K", "anti-entropy: K A:2 and 1 more key"]);
     }
-    let asked = scripted(wipe, &[&repaired[..], &["--kind", "messages"]].concat());
-    assert!(!asked.contains("anti-entropy"), "{asked}");
+    let messages_only = scripted(wipe, &[&repaired[..], &["--kind", "messages"]].concat());
+    assert!(!messages_only.contains("anti-entropy"), "{messages_only}");
 }
 
 #[test]
@@ -110,8 +111,8 @@ fn a_violation_is_marked_when_it_happens() {
         { "name": "g", "at": "2s", "client": "ann", "get": { "key": "K", "via": "A" }, "expect": { "values": ["v1"] } },
         { "at": "3s", "client": "bob", "get": { "key": "J", "via": "A" } }"#;
     let expect = ["--set", r#"expect=[{"property":"read_your_writes"}]"#];
-    let story = ["get K", MARK, "VIOLATED read_your_writes: ann read K", MARK, "VIOLATED step g: ", "get J"];
-    assert_in_order(&scripted(steps, &expect), &story);
+    let sequence = ["get K", MARK, "VIOLATED read_your_writes: ann read K", MARK, "VIOLATED step g: ", "get J"];
+    assert_in_order(&scripted(steps, &expect), &sequence);
     for elsewhere in [["--key", "J"], ["--to", "1s"]] {
         let diagram = scripted(steps, &[expect, elsewhere].concat());
         assert!(!diagram.contains("VIOLATED"), "{diagram}");
@@ -163,6 +164,6 @@ fn a_client_that_coordinates_is_drawn_with_its_requests_to_the_replicas() {
 #[test]
 fn a_merkle_exchange_is_drawn_from_the_roots_to_the_key() {
     let filter = ["--setting", "0", "--from", "600ms", "--to", "700ms", "--kind", "background"];
-    let story = ["roots of", "p1-->>p0", "level 0", "p0->>p1", "level 1", "hash of K", "K {A: 1, B: 1}", "done"];
-    assert_in_order(&traced("hint-exercise", "mermaid", &filter), &story);
+    let sequence = ["roots of", "p1-->>p0", "level 0", "p0->>p1", "level 1", "hash of K", "K {A: 1, B: 1}", "done"];
+    assert_in_order(&traced("hint-exercise", "mermaid", &filter), &sequence);
 }

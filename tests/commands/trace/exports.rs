@@ -1,4 +1,4 @@
-//! What `trace` writes for other programs and for papers, checked as these programs would read it.
+//! Tests the export formats of `trace` for other tools and for papers, parsing them as those tools would.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,35 +17,35 @@ const CHAOS: &[&str] = &["--chaos", "--seed", "3", "--set", "duration=4s"];
 const TIMEOUTS: &[&str] = &["tests/data/traces/perfetto-flows.json"];
 
 #[track_caller]
-fn traced(which: &[&str], how: &[&str]) -> String {
-    common::traced(&[which, how].concat())
+fn traced(scenario_args: &[&str], options: &[&str]) -> String {
+    common::traced(&[scenario_args, options].concat())
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_stale_read_is_found_with_the_write_that_it_missed() {
-    let (status, out, said) = run_in_root(&[&["trace"], CE3, &["--stale"]].concat());
-    assert_eq!(status, 0, "{said}");
-    assert!(said.ends_with(": 1 stale read: g1\n"), "{said}");
-    let of = |op: &str| out.lines().filter(|line| line.contains(&format!("  {op}  "))).count();
-    assert!(of("g1") == 6 && of("p1") > 5 && of("g2") == 0, "{out}");
+    let (status, out, stderr) = run_in_root(&[&["trace"], CE3, &["--stale"]].concat());
+    assert_eq!(status, 0, "{stderr}");
+    assert!(stderr.ends_with(": 1 stale read: g1\n"), "{stderr}");
+    let line_count = |op: &str| out.lines().filter(|line| line.contains(&format!("  {op}  "))).count();
+    assert!(line_count("g1") == 6 && line_count("p1") > 5 && line_count("g2") == 0, "{out}");
     for (option, found) in
         [("--conflicts", "conflicting write"), ("--lost", "no such operation"), ("--failed", "no such")]
     {
-        let (status, _, said) = run_in_root(&[&["trace"], CART, &[option]].concat());
-        assert!(status == 0 && said.contains(found), "{option}: {said}");
+        let (status, _, stderr) = run_in_root(&[&["trace"], CART, &[option]].concat());
+        assert!(status == 0 && stderr.contains(found), "{option}: {stderr}");
     }
-    let (_, _, said) = run_in_root(&["trace", "scenarios/lost-updates.json", "--setting", "0", "--slowest", "3"]);
-    assert!(said.contains("3 slow operations: "), "{said}");
+    let (_, _, stderr) = run_in_root(&["trace", "scenarios/lost-updates.json", "--setting", "0", "--slowest", "3"]);
+    assert!(stderr.contains("3 slow operations: "), "{stderr}");
 }
 
-/// What Mermaid's grammar has of the lines that are written; everything else is refused.
+/// Returns whether `line` is in the subset of Mermaid that `trace` writes. Adds declared participants to `known`.
 fn is_mermaid(line: &str, known: &mut BTreeSet<String>) -> bool {
     let Some(line) = line.strip_prefix("    ") else { return false };
     if line == "end" || (line.starts_with("rect rgba(") && line.ends_with(')')) {
         return true;
     }
-    // `;` ends a statement except in an entity, and `#` begins one.
+    // `;` ends a statement except in an entity, and `#` starts an entity.
     let is_text = |text: &str| {
         let parts: Vec<&str> = text.split('#').collect();
         !text.trim().is_empty()
@@ -70,10 +70,10 @@ fn is_mermaid(line: &str, known: &mut BTreeSet<String>) -> bool {
 
 #[test]
 fn mermaid_output_follows_the_mermaid_grammar() {
-    for which in
+    for scenario_args in
         [CART, CE3, &["scenarios/ce-2-failed-write-visible.json"], &["scenarios/hint-exercise.json", "--setting", "0"]]
     {
-        let text = traced(which, &["--format", "mermaid"]);
+        let text = traced(scenario_args, &["--format", "mermaid"]);
         let mut lines = text.lines();
         assert_eq!(lines.next(), Some("sequenceDiagram"));
         let mut known = BTreeSet::new();
@@ -89,25 +89,25 @@ fn mermaid_output_follows_the_mermaid_grammar() {
 fn a_diagram_has_room_for_sixty_messages() {
     let command =
         "trace quickstart --to 1s --format svg --set duration=6s --set settle=0s --set script=[] --set expect=[]";
-    let (status, out, said) = run_in_root(&command.split(' ').collect::<Vec<_>>());
-    assert_eq!((status, &*out), (2, ""), "{said}");
-    assert_terms(&said, &["60", "--op shoppers"]);
+    let (status, out, stderr) = run_in_root(&command.split(' ').collect::<Vec<_>>());
+    assert_eq!((status, &*out), (2, ""), "{stderr}");
+    assert_terms(&stderr, &["60", "--op shoppers"]);
     let folder = folder(&[]);
     let file = folder.join("cart.svg");
     let file = file.to_str().expect("a path");
     assert_eq!(traced(CART, &["--format", "svg", "--width", "84mm", "--out", file]).trim(), file);
     let svg = std::fs::read_to_string(file).expect("it was written");
     assert!(svg.contains("width=\"317.333") && svg.contains("aria-label=\"keeps [book] | [dvd]\""), "{}", &svg[..400]);
-    let (status, _, said) = run_in_root(&[&["trace"], CART, &["--format", "svg", "--width", "40mm"]].concat());
-    assert!(status == 2 && said.contains("--width: "), "{said}");
+    let (status, _, stderr) = run_in_root(&[&["trace"], CART, &["--format", "svg", "--width", "40mm"]].concat());
+    assert!(status == 2 && stderr.contains("--width: "), "{stderr}");
 }
 
-/// One event of the trace: its phase and a number of it.
+/// Returns a numeric field of a trace event.
 fn number(event: &Json, field: &str) -> f64 {
     event[field].as_f64().unwrap_or_else(|| panic!("{field} is no number in {event}"))
 }
 
-/// The fields are those of the "Trace Event Format": each phase has its own.
+/// Checks each phase against the fields that the "Trace Event Format" defines for it.
 #[test]
 fn trace_events_have_their_documented_fields() {
     let text = traced(CHAOS, &["--format", "perfetto", "--all"]);
@@ -146,8 +146,8 @@ fn trace_events_have_their_documented_fields() {
 #[ignore = "slow"]
 fn a_flow_joins_the_two_slices_of_one_message() {
     let client_driven = [TIMEOUTS, &["--set", "clients.app.routing=client_driven"]].concat();
-    for which in [TIMEOUTS, &client_driven] {
-        let trace: Json = serde_json::from_str(&traced(which, &["--format", "perfetto"])).expect("it is JSON");
+    for scenario_args in [TIMEOUTS, &client_driven] {
+        let trace: Json = serde_json::from_str(&traced(scenario_args, &["--format", "perfetto"])).expect("it is JSON");
         let events = trace["traceEvents"].as_array().expect("there are events");
         let (mut open, mut ids) = (BTreeMap::new(), BTreeSet::new());
         for event in events {
@@ -168,18 +168,20 @@ fn a_flow_joins_the_two_slices_of_one_message() {
         assert!(open.is_empty() && ids.len() > 1_000, "{} flows, {} without an end", ids.len(), open.len());
         // Perfetto merges a thread into its process if its id is 0 or that of the process.
         let named = |name: &'static str| events.iter().filter(move |event| event["name"] == name);
-        let threads: BTreeMap<_, _> = named("thread_name").map(|one| (one["tid"].as_u64(), &one["pid"])).collect();
+        let threads: BTreeMap<_, _> =
+            named("thread_name").map(|thread| (thread["tid"].as_u64(), &thread["pid"])).collect();
         let processes = named("process_name").map(|process| process["pid"].as_u64());
-        let mut all: Vec<_> = named("thread_name").map(|thread| thread["tid"].as_u64()).chain(processes).collect();
-        all.sort_unstable();
-        assert!(all[0] > Some(0) && all.windows(2).all(|pair| pair[0] < pair[1]), "{all:?}");
+        let mut track_ids: Vec<_> =
+            named("thread_name").map(|thread| thread["tid"].as_u64()).chain(processes).collect();
+        track_ids.sort_unstable();
+        assert!(track_ids[0] > Some(0) && track_ids.windows(2).all(|pair| pair[0] < pair[1]), "{track_ids:?}");
         for slice in events.iter().filter(|event| event["ph"] == "X") {
             assert_eq!(threads.get(&slice["tid"].as_u64()), Some(&&slice["pid"]), "{slice}");
         }
     }
 }
 
-/// The value of a field in a line of EDN, if it has no comma.
+/// Returns the value of a field in a line of EDN. The value must not contain a comma.
 fn field<'a>(line: &'a str, name: &str) -> &'a str {
     line.split_once(&format!(":{name} ")).and_then(|(_, rest)| rest.split([',', '}']).next()).unwrap_or("")
 }
@@ -213,12 +215,12 @@ fn a_fault_that_never_ends_is_not_stopped_by_the_nemesis() {
     assert_eq!((edn.matches(":f :start").count(), edn.matches(":f :stop").count()), (2, 1));
 }
 
-/// Key, operations that returned, and whether they are linearizable.
+/// Returns each key with its number of completed operations and whether they are linearizable.
 fn verdicts(history: &History) -> Vec<(String, usize, bool)> {
-    let returned = || history.operations.iter().filter(|one| one.operation.returned.is_some());
+    let returned = || history.operations.iter().filter(|entry| entry.operation.returned.is_some());
     let verdict = |report: KeyReport| {
         assert!(!matches!(report.verdict, HistoryVerdict::Undecided { .. }), "{report:?}");
-        (report.key.clone(), returned().filter(|one| one.key == report.key).count(), report.verdict.is_legal())
+        (report.key.clone(), returned().filter(|entry| entry.key == report.key).count(), report.verdict.is_legal())
     };
     judge(history, None, 1_000_000).into_iter().map(verdict).collect()
 }
@@ -227,10 +229,10 @@ fn verdicts(history: &History) -> Vec<(String, usize, bool)> {
 fn jepsen_gets_the_history_of_the_run_with_its_faults() {
     let folder = folder(&[]);
     let out = folder.join("run");
-    let (status, _, said) = run_in_root(
+    let (status, _, stderr) = run_in_root(
         &[&["run"], CHAOS, &["--history", "--quiet", "--force", "--out", out.to_str().expect("a path")]].concat(),
     );
-    assert!(status < 2, "{said}");
+    assert!(status < 2, "{stderr}");
     let parsed =
         |text: &str| histories::parse(text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
     let ours = parsed(&std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there"));
@@ -243,7 +245,7 @@ fn jepsen_gets_the_history_of_the_run_with_its_faults() {
     assert_eq!(verdicts(&parsed(&traced(CHAOS, &["--format", "edn", "--key", &key.0]))), std::slice::from_ref(key));
 }
 
-/// The columns of a trace come first, so that clients can do the same again elsewhere.
+/// The CSV starts with the columns of a workload trace, so clients can replay the operations in another scenario.
 #[test]
 fn operations_can_be_replayed_from_their_csv() {
     let folder = folder(&[]);
@@ -257,22 +259,22 @@ fn operations_can_be_replayed_from_their_csv() {
     let file = folder.join("again.json");
     std::fs::write(&file, scenario).expect("it is written");
     let out = folder.join("run");
-    let (status, _, said) =
+    let (status, _, stderr) =
         run_in_root(&["run", file.to_str().expect("a path"), "--force", "--out", out.to_str().expect("a path")]);
-    assert_eq!(status, 0, "{said}");
+    assert_eq!(status, 0, "{stderr}");
 }
 
 #[test]
 fn every_export_numbers_the_sessions_of_a_group_from_1() {
-    let which = &["tests/data/traces/session-names.json"];
+    let scenario_args = &["tests/data/traces/session-names.json"];
     let folder = folder(&[]);
     let out = folder.join("run");
-    let (status, _, said) =
-        run_in_root(&["run", which[0], "--history", "-q", "--force", "--out", out.to_str().expect("a path")]);
-    assert_eq!(status, 0, "{said}");
+    let (status, _, stderr) =
+        run_in_root(&["run", scenario_args[0], "--history", "-q", "--force", "--out", out.to_str().expect("a path")]);
+    assert_eq!(status, 0, "{stderr}");
     let history = std::fs::read_to_string(out.join("history.jsonl")).expect("the history is there");
     assert!(history.starts_with(r#"{"format":"dynamo-sim history","version":2,"#), "{history}");
-    let exports = ["text", "json", "csv", "edn", "perfetto"].map(|format| traced(which, &["--format", format]));
+    let exports = ["text", "json", "csv", "edn", "perfetto"].map(|format| traced(scenario_args, &["--format", format]));
     for text in exports.iter().chain([&history]) {
         let sessions: BTreeSet<&str> = text.split("users/").skip(1).map(|rest| &rest[..1]).collect();
         assert_eq!(sessions, BTreeSet::from(["1", "2"]), "{}", &text[..400]);
@@ -283,12 +285,12 @@ fn every_export_numbers_the_sessions_of_a_group_from_1() {
 #[cfg(unix)]
 fn an_export_goes_through_a_named_pipe_and_leaves_it() {
     use std::process::{Command, Stdio};
-    let place = folder(&[]);
-    let pipe = place.join("pipe");
+    let dir = folder(&[]);
+    let pipe = dir.join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let reader = common::Process::start(Command::new("cat").arg(&pipe).stdout(Stdio::piped()));
-    place.ok("trace ce-2-failed-write-visible --format csv -o pipe");
+    dir.ok("trace ce-2-failed-write-visible --format csv -o pipe");
     assert!(!pipe.is_file(), "the pipe was replaced by a file");
     let read = common::text(&reader.output().stdout);
-    assert_eq!(read, place.ok("trace ce-2-failed-write-visible --format csv"));
+    assert_eq!(read, dir.ok("trace ce-2-failed-write-visible --format csv"));
 }

@@ -1,6 +1,6 @@
-//! `trace` and `replay` as their users meet them: what a line says, what filters leave, and when two processes differ.
+//! Tests the lines and filters of `trace`, and how `replay --verify` compares two processes.
 //!
-//! `UPDATE_GOLDEN=1 cargo test trace::` rewrites the golden trace; read it as a story before it is committed.
+//! `UPDATE_GOLDEN=1 cargo test trace::` rewrites the golden trace. Read it through before committing it.
 
 #![allow(clippy::disallowed_types, reason = "a test measures how soon the program ends")]
 
@@ -22,7 +22,7 @@ use crate::common::{
 const CE1: &str = "scenarios/ce-1-new-old-inversion.json";
 const CE3: &str = "scenarios/ce-3-sloppy-stale-after-ack.json";
 
-/// Three seconds of it are enough.
+/// Arguments for the quickstart example, shortened to three seconds.
 const QUICKSTART: &[&str] = &[
     "scenarios/quickstart.json",
     "--set",
@@ -38,15 +38,15 @@ const QUICKSTART: &[&str] = &[
 ];
 
 #[track_caller]
-fn refused(arguments: &[&str], says: &[&str]) {
-    let (status, out, said) = run_in_root(arguments);
-    assert_eq!((status, out.as_str()), (2, ""), "{said}");
-    for says in says {
-        assert!(said.contains(says), "{said:?} does not say {says:?}");
+fn refused(arguments: &[&str], expected: &[&str]) {
+    let (status, out, stderr) = run_in_root(arguments);
+    assert_eq!((status, out.as_str()), (2, ""), "{stderr}");
+    for expected in expected {
+        assert!(stderr.contains(expected), "{stderr:?} does not say {expected:?}");
     }
 }
 
-/// Lines that say something of a run apart from its frame: steps, faults, the end.
+/// Returns the lines of a trace except those about script steps, faults and the end of the run.
 fn told(trace: &str) -> Vec<&str> {
     trace.lines().filter(|line| !["  fault ", "  script ", "  run "].iter().any(|who| line.contains(who))).collect()
 }
@@ -59,21 +59,21 @@ fn the_trace_of_a_sloppy_quorum_stale_read_matches_its_golden_file() {
 #[test]
 fn trace_filters_select_the_events_of_one_operation_node_or_key() {
     let all = traced(&[CE3]);
-    let of_one = traced(&[CE3, "--op", "g1"]);
+    let by_op = traced(&[CE3, "--op", "g1"]);
     assert_eq!(
-        told(&of_one).len(),
+        told(&by_op).len(),
         6,
-        "a get, the own answer, a request, its answer, the client's answer, the end:\n{of_one}"
+        "a get, the own answer, a request, its answer, the client's answer, the end:\n{by_op}"
     );
-    assert!(told(&of_one).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{of_one}");
-    assert_eq!(traced(&[CE3, "--op", "bob#0"]), of_one, "the same operation by its client and number");
+    assert!(told(&by_op).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{by_op}");
+    assert_eq!(traced(&[CE3, "--op", "bob#0"]), by_op, "the same operation by its client and number");
 
-    let of_node = traced(&[CE3, "--node", "E"]);
-    assert!(told(&of_node).len() > 5 && told(&of_node).iter().all(|line| line.contains('E')), "{of_node}");
+    let by_node = traced(&[CE3, "--node", "E"]);
+    assert!(told(&by_node).len() > 5 && told(&by_node).iter().all(|line| line.contains('E')), "{by_node}");
 
-    let of_time = traced(&[CE3, "--from", "50ms", "--to", "54ms"]);
-    assert_eq!(of_time.lines().count(), 6, "{of_time}");
-    assert!(of_time.lines().last().is_some_and(|line| line.contains("STALE")), "{of_time}");
+    let by_time = traced(&[CE3, "--from", "50ms", "--to", "54ms"]);
+    assert_eq!(by_time.lines().count(), 6, "{by_time}");
+    assert!(by_time.lines().last().is_some_and(|line| line.contains("STALE")), "{by_time}");
 
     let operations = traced(&[CE3, "--kind", "operations"]);
     assert_eq!(operations.lines().count(), 6, "three begin and three end:\n{operations}");
@@ -82,11 +82,11 @@ fn trace_filters_select_the_events_of_one_operation_node_or_key() {
     let more = traced(&[CE3, "--all"]);
     assert!(more.contains("(received)") && !all.contains("(received)"), "{more}");
 
-    let of_key = traced(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
+    let by_key = traced(&[QUICKSTART, &["--key", "k7", "--format", "json"]].concat());
     let is_frame = |event: &Json| event["kind"] == "faults";
-    let about: Vec<Json> = of_key.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
-    assert!(about.iter().filter(|event| !is_frame(event)).count() > 10, "{of_key}");
-    for event in about.iter().filter(|event| !is_frame(event)) {
+    let events: Vec<Json> = by_key.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+    assert!(events.iter().filter(|event| !is_frame(event)).count() > 10, "{by_key}");
+    for event in events.iter().filter(|event| !is_frame(event)) {
         let keys = event["keys"].as_array();
         assert!(event["key"] == "k7" || keys.is_some_and(|keys| keys.contains(&"k7".into())), "{event}");
     }
@@ -99,8 +99,8 @@ fn a_session_of_a_group_can_be_followed() {
     assert!(told(&followed).len() >= 4, "{followed}");
     assert!(told(&followed).iter().all(|line| line.contains("shoppers/2#3")), "{followed}");
     let split = traced(&[QUICKSTART, &["--kind", "messages"]].concat());
-    for says in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
-        assert!(split.contains(says), "nobody says {says:?}");
+    for expected in ["LOST: cut", "LOST, cut in flight", "forwards: put"] {
+        assert!(split.contains(expected), "nobody says {expected:?}");
     }
 }
 
@@ -132,13 +132,13 @@ fn tracing_a_sweep_requires_selecting_one_setting() {
 
 #[test]
 fn an_empty_trace_says_why_it_is_empty() {
-    let (status, out, said) =
+    let (status, out, stderr) =
         run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0", "--set", "script.write=null"]);
     assert_eq!((status, out.as_str()), (0, ""));
-    assert!(said.contains("nothing to animate"), "{said}");
-    let (status, out, said) = run_in_root(&["trace", CE3, "--kind", "repair"]);
+    assert!(stderr.contains("nothing to animate"), "{stderr}");
+    let (status, out, stderr) = run_in_root(&["trace", CE3, "--kind", "repair"]);
     assert_eq!((status, out.as_str()), (0, ""));
-    assert!(said.contains("nothing of that kind"), "{said}");
+    assert!(stderr.contains("nothing of that kind"), "{stderr}");
 }
 
 #[test]
@@ -177,18 +177,18 @@ fn tracing_does_not_change_the_run() {
         let config = config_of(&load_file(&path, &[]), setting, 3);
         for all in [false, true] {
             let lines = Lines::default();
-            let asked = TraceFilter { all, ..TraceFilter::default() };
-            let mut trace = Trace::new(&config, &asked, Style::Text, &lines).expect("it asks for no name");
-            let watched = cluster::run(&config, &mut [&mut trace]);
+            let filter = TraceFilter { all, ..TraceFilter::default() };
+            let mut trace = Trace::new(&config, &filter, Style::Text, &lines).expect("it asks for no name");
+            let observed = cluster::run(&config, &mut [&mut trace]);
             assert!(lines.take().is_some(), "{file}: there is something to tell");
-            assert!(watched == cluster::run(&config, &mut []), "{file}: a trace cannot touch the run");
+            assert!(observed == cluster::run(&config, &mut []), "{file}: a trace cannot touch the run");
         }
     }
 }
 
 #[test]
 fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
-    let nap = |fault: &str| {
+    let trace_with_pause = |fault: &str| {
         let text = format!(
             r#"{{ "version": 1, "settle": "100ms", "cluster": {{ "nodes": ["A", "B", "C"], "ring": {{ "owners": ["A", "B", "C"] }} }},
               "network": {{ "within_region": "1ms" }}, "keys": {{ "K": {{ "first": "A" }} }},
@@ -201,25 +201,26 @@ fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
         cluster::run(&config, &mut [&mut trace]);
         std::iter::from_fn(|| lines.take()).collect::<Vec<String>>().join("\n")
     };
-    let paused = nap("");
-    let at = |says: &str| paused.find(says).unwrap_or_else(|| panic!("nobody says {says:?}:\n{paused}"));
-    let waits = at("3.000 ms  A -> B  w    write request K = v {A: 1}  (waits, B is paused)");
-    assert!(waits < at("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
-    let crashed = nap(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
+    let paused = trace_with_pause("");
+    let position =
+        |expected: &str| paused.find(expected).unwrap_or_else(|| panic!("nobody says {expected:?}:\n{paused}"));
+    let waits = position("3.000 ms  A -> B  w    write request K = v {A: 1}  (waits, B is paused)");
+    assert!(waits < position("20.000 ms  A -> B  w    write request K = v {A: 1}  (received, B resumes)"));
+    let crashed = trace_with_pause(r#"{ "name": "dies", "at": "10ms", "crash": { "nodes": "B" } },"#);
     assert!(crashed.contains("10.000 ms  A -> B  w     write request K = v {A: 1}  (LOST, B is down)"), "{crashed}");
 }
 
 #[test]
 fn a_run_is_replayed_and_its_digest_compared() {
-    let (status, out, said) = run_in_root(&["replay", CE3]);
-    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{said}");
+    let (status, out, stderr) = run_in_root(&["replay", CE3]);
+    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{stderr}");
     let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
-    assert!(matches!(status, 0 | 3), "as a run of it: {said}");
+    assert!(matches!(status, 0 | 3), "as a run of it: {stderr}");
     let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);
     assert_eq!(status, 0);
-    let (status, _, said) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
+    let (status, _, stderr) = run_in_root(&["replay", CE3, "--expect-digest", &"0".repeat(32)]);
     assert_eq!(status, 1);
-    assert!(said.contains(&digest), "{said}");
+    assert!(stderr.contains(&digest), "{stderr}");
     assert!(!root().join("results/ce-3").join("replay").exists());
     assert!(traced(&[CE3]).contains(&digest), "a trace ends with the name of the run");
 }
@@ -229,19 +230,19 @@ fn a_run_is_replayed_and_its_digest_compared() {
 fn two_processes_simulate_the_same_run() {
     let chaos = ["replay", "scenarios/chaos.json", "--seed", "3", "--verify"];
     for arguments in [&["replay", CE1, "--where", "w=three", "--verify"][..], &chaos] {
-        let (status, out, said) = run_in_root(arguments);
-        assert_eq!(status, 0, "{out}{said}");
-        assert!(out.contains("the same run: digest ") && said.is_empty(), "{out}{said}");
+        let (status, out, stderr) = run_in_root(arguments);
+        assert_eq!(status, 0, "{out}{stderr}");
+        assert!(out.contains("the same run: digest ") && stderr.is_empty(), "{out}{stderr}");
     }
-    let (status, _, said) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
-    assert_eq!(status, 1, "{said}");
+    let (status, _, stderr) = run_in_root(&["replay", CE3, "--verify", "--expect-digest", &"0".repeat(32)]);
+    assert_eq!(status, 1, "{stderr}");
 }
 
 #[test]
 fn the_first_event_that_differs_is_named() {
     let arguments = [&["replay"], QUICKSTART, &["--verify", "--other-seed", "2"]].concat();
-    let (status, out, said) = run_in_root(&arguments);
-    assert_eq!((status, said.as_str()), (1, ""), "{out}");
+    let (status, out, stderr) = run_in_root(&arguments);
+    assert_eq!((status, stderr.as_str()), (1, ""), "{out}");
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines.len(), 5, "{out}");
     assert!(has_all(lines[0], &["differ", "event"]), "{out}");
@@ -262,7 +263,7 @@ fn both_processes_get_a_scenario_from_standard_input() {
 #[test]
 fn a_closed_pipe_ends_a_trace_without_an_error() {
     for command in [&["trace"][..], &["replay", "--stream"]] {
-        // A run that went on for nobody would count as a hang.
+        // If the run continued without a reader, the test would time out.
         let arguments = [command, &["scenarios/quickstart.json", "--set", "duration=\"12000s\""]].concat();
         let mut process = Process::start(&mut program(&arguments, root()));
         let mut reader = BufReader::new(process.child.stdout.take().expect("it was asked for"));
@@ -295,7 +296,7 @@ fn a_trace_names_the_client_or_node_that_assigned_a_timestamp() {
     trace("cluster.versioning.last_write_wins.clock=node").must_say("by n1").must_not_say("by ann");
 }
 
-/// Clients of 20 keys meet stale reads, timeouts, hints and repairs.
+/// Returns a trace of 20 keys with stale reads, timeouts, hints and repairs.
 fn busy_trace() -> dynamo_sim::Trace {
     let text = r#"{ "version": 2, "duration": "1s", "settle": "12s",
         "cluster": { "nodes": 5, "replication": { "r": 1, "w": 1 } }, "network": { "loss": 0.05 },
@@ -311,9 +312,9 @@ fn a_trace_of_one_key_has_each_line_of_the_whole_trace_about_that_key() {
         let lines = String::from_utf8(lines).unwrap();
         lines.lines().filter(|line| line.contains(r#""key":"k3""#)).map(String::from).collect::<Vec<_>>()
     };
-    let wanted = lines_about_k3(busy_trace());
-    assert!(wanted.len() > 100);
-    assert_eq!(lines_about_k3(busy_trace().keys(["k3"])), wanted);
+    let baseline = lines_about_k3(busy_trace());
+    assert!(baseline.len() > 100);
+    assert_eq!(lines_about_k3(busy_trace().keys(["k3"])), baseline);
 }
 
 #[test]
@@ -323,9 +324,9 @@ fn a_search_of_the_notable_keys_finds_what_one_of_all_keys_does() {
         finds.stale = stale;
         finds.failed = failed;
         finds.slowest = slowest;
-        let wanted = busy_trace().keys((1..=20).map(|key| format!("k{key}"))).find(&finds).unwrap();
-        assert!(wanted.is_some(), "{finds:?}");
-        assert_eq!(busy_trace().find(&finds).unwrap(), wanted);
+        let baseline = busy_trace().keys((1..=20).map(|key| format!("k{key}"))).find(&finds).unwrap();
+        assert!(baseline.is_some(), "{finds:?}");
+        assert_eq!(busy_trace().find(&finds).unwrap(), baseline);
     }
 }
 
@@ -351,14 +352,14 @@ fn the_trace_of_a_lost_write_shows_each_destroyed_copy_and_then_the_loss() {
     let scenario = r#"{ "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off" }, "script": [
         { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1" } },
         { "at": "1s", "wipe": "n1" }, { "at": "2s", "wipe": ["n2", "n3"] } ] }"#;
-    let place = crate::common::folder(&[("s.json", scenario)]);
+    let dir = crate::common::folder(&[("s.json", scenario)]);
     let mut losses = Vec::new();
-    for line in place.ok("trace s.json --lost --format json").lines() {
+    for line in dir.ok("trace s.json --lost --format json").lines() {
         let line: serde_json::Value = serde_json::from_str(line).unwrap();
         if line["event"] == "copy_lost" || line["event"] == "write_lost" {
             losses.push(format!("{} {}", line["at_ms"].as_f64().unwrap(), line["node"].as_str().unwrap_or("all")));
         }
     }
     assert_eq!(losses, ["1000 n1", "2000 n2", "2000 n3", "2000 all"]);
-    assert_eq!(place.ok("trace s.json --lost").matches("LOST").count(), 1);
+    assert_eq!(dir.ok("trace s.json --lost").matches("LOST").count(), 1);
 }

@@ -1,13 +1,14 @@
-//! `sweep` writes the same files with any jobs or shards, and loses no finished run when it is stopped.
+//! Tests the output of `sweep`: it is the same for any jobs or shards, and no finished run is lost when a sweep is
+//! stopped.
 
 #![allow(
-mod recommendations;
-mod shards_and_resume;
-
     clippy::disallowed_methods,
     clippy::disallowed_types,
     reason = "a test starts the program, stops it and looks at its files"
 )]
+
+mod recommendations;
+mod shards_and_resume;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,7 +25,7 @@ use dynamo_sim::scenario::source::Memory;
 
 use crate::common::{Folder, Process, assert_same_files, entries, folder, text, wait_until};
 
-/// Three settings (a fourth breaks a rule), twelve seeds, and a run is short.
+/// A sweep of short runs with twelve seeds and three settings. A fourth setting is invalid and skipped.
 const SMALL: &str = r#"{
   "version": 1, "duration": "500ms", "settle": "3s", "cluster": { "nodes": 5, "replication": { "quorum": "strict" } },
   "network": { "within_region": { "exponential": { "mean": "1ms" } } },
@@ -45,8 +46,8 @@ fn small() -> Folder {
 }
 
 impl Folder {
-    /// Starts a sweep into `out`, and stops it when some of its runs are in the journal, but not all. On a busy machine
-    /// the sweep may finish before the test gets its turn; then the directory is restored, and the sweep starts again.
+    /// Starts a sweep into `out`, and stops it when the journal has some but not all runs. On a busy machine the sweep
+    /// may finish before the test is scheduled. In that case the directory is restored and the sweep is retried.
     fn stopped_midway(&self, stop: impl Fn(&mut Process)) -> Output {
         std::fs::create_dir_all(self.join("out")).expect("it can be made");
         let before = self.files("out");
@@ -73,30 +74,34 @@ fn json(bytes: &[u8]) -> serde_json::Value {
 
 #[test]
 fn csv_tables_of_two_sweeps_have_consistent_columns_and_can_be_concatenated() {
-    let place = small();
-    place.ok("sweep small.jsonc --seeds 1..2 --long -q -o one");
-    place.ok("sweep small.jsonc --seeds 3..4 --long -q -o two");
+    let dir = small();
+    dir.ok("sweep small.jsonc --seeds 1..2 --long -q -o one");
+    dir.ok("sweep small.jsonc --seeds 3..4 --long -q -o two");
     let is_text =
         |column: &str| ["digest", "status", "op", "outcome", "window", "axis", "metric", "unit"].contains(&column);
     for file in ["runs", "summary", "windows", "latency", "differences", "long"] {
-        let tables = ["one", "two"].map(|sweep| place.table(&format!("{sweep}/{file}.csv")));
-        let mut is_whole: BTreeMap<&str, bool> = BTreeMap::new();
+        let tables = ["one", "two"].map(|sweep| dir.table(&format!("{sweep}/{file}.csv")));
+        let mut is_integer: BTreeMap<&str, bool> = BTreeMap::new();
         for (column, value) in
             tables.iter().flatten().flatten().filter(|(column, value)| !is_text(column) && !value.is_empty())
         {
-            let whole = value.parse::<i64>().is_ok();
-            assert_eq!(*is_whole.entry(column).or_insert(whole), whole, "{file}.csv, {column}: {value}");
+            let parses_as_integer = value.parse::<i64>().is_ok();
+            assert_eq!(
+                *is_integer.entry(column).or_insert(parses_as_integer),
+                parses_as_integer,
+                "{file}.csv, {column}: {value}"
+            );
         }
-        assert!(is_whole.len() > 3, "{file}.csv has numbers");
+        assert!(is_integer.len() > 3, "{file}.csv has numbers");
     }
-    let [runs, long] = ["runs", "long"].map(|file| place.table(&format!("two/{file}.csv")));
+    let [runs, long] = ["runs", "long"].map(|file| dir.table(&format!("two/{file}.csv")));
     let find = |setting: &str, window: &str, metric: &str| {
-        let is_it = |row: &&BTreeMap<String, String>| {
+        let is_match = |row: &&BTreeMap<String, String>| {
             [("setting", setting), ("seed", "4"), ("window", window), ("metric", metric)]
                 .iter()
                 .all(|(column, value)| row[*column] == *value)
         };
-        long.iter().find(is_it).unwrap_or_else(|| panic!("{metric} in {window}"))
+        long.iter().find(is_match).unwrap_or_else(|| panic!("{metric} in {window}"))
     };
     let run = runs.iter().find(|row| row["setting"] == "1" && row["seed"] == "4").expect("it was run");
     let median = find("1", "all", "get.latency.p50");
@@ -109,9 +114,9 @@ fn csv_tables_of_two_sweeps_have_consistent_columns_and_can_be_concatenated() {
 
 #[test]
 fn a_sweep_writes_the_same_files_with_any_jobs_or_shards() {
-    let place = small();
-    place.ok("sweep small.jsonc -o one -j 1 -q");
-    let one = place.files("one");
+    let dir = small();
+    dir.ok("sweep small.jsonc -o one -j 1 -q");
+    let expected = dir.files("one");
     let names = [
         "differences.csv",
         "histograms.csv",
@@ -125,105 +130,105 @@ fn a_sweep_writes_the_same_files_with_any_jobs_or_shards() {
         "summary.json",
         "windows.csv",
     ];
-    assert_eq!(one.keys().collect::<Vec<_>>(), names);
-    assert_eq!(text(&one["scenario.json"]), SMALL, "the text as it was given");
-    let manifest = json(&one["manifest.json"]);
+    assert_eq!(expected.keys().collect::<Vec<_>>(), names);
+    assert_eq!(text(&expected["scenario.json"]), SMALL, "the text as it was given");
+    let manifest = json(&expected["manifest.json"]);
     for name in names.iter().filter(|name| **name != "manifest.json") {
-        let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&one[*name]));
+        let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&expected[*name]));
         assert_eq!(manifest["files"][*name], hash, "{name}");
     }
     assert_eq!(manifest["digests"].as_array().map(Vec::len), Some(RUNS));
-    let printed = place.ok("sweep small.jsonc -o two -j 2 --format json");
-    assert_same_files(&one, &place.files("two"));
-    assert_eq!(printed.as_bytes(), one["summary.json"], "what is printed is the file");
-    place.ok("run small.jsonc -o three -q");
-    assert_same_files(&one, &place.files("three"));
+    let printed = dir.ok("sweep small.jsonc -o two -j 2 --format json");
+    assert_same_files(&expected, &dir.files("two"));
+    assert_eq!(printed.as_bytes(), expected["summary.json"], "what is printed is the file");
+    dir.ok("run small.jsonc -o three -q");
+    assert_same_files(&expected, &dir.files("three"));
     let shards = ["3", "1", "2"].map(|number| format!("results/small/shard-{number}-of-3"));
     for number in 1..=3 {
-        // The command of a batch system, which begins a shard, and leaves one that is complete.
-        place.ok(&format!("sweep small.jsonc --shard {number}/3 --resume -q"));
+        // This is the command that a batch system runs: it starts a new shard, and leaves a complete one untouched.
+        dir.ok(&format!("sweep small.jsonc --shard {number}/3 --resume -q"));
     }
-    let first = std::fs::metadata(place.join(&shards[1])).and_then(|of| of.modified()).expect("it is there");
-    place.ok("sweep small.jsonc --shard 1/3 --resume -q");
-    let again = std::fs::metadata(place.join(&shards[1])).and_then(|of| of.modified()).expect("it is there");
+    let first = std::fs::metadata(dir.join(&shards[1])).and_then(|metadata| metadata.modified()).expect("it is there");
+    dir.ok("sweep small.jsonc --shard 1/3 --resume -q");
+    let again = std::fs::metadata(dir.join(&shards[1])).and_then(|metadata| metadata.modified()).expect("it is there");
     assert_eq!(first, again, "nothing is written");
-    place.ok(&format!("merge small.jsonc {} -o merged -q", shards.join(" ")));
-    assert_same_files(&one, &place.files("merged"));
+    dir.ok(&format!("merge small.jsonc {} -o merged -q", shards.join(" ")));
+    assert_same_files(&expected, &dir.files("merged"));
     // A shard is the same with any number of jobs, too.
-    place.ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
-    assert_same_files(&place.files(&shards[2]), &place.files("second"));
+    dir.ok("sweep small.jsonc --shard 2/3 -j 2 -o second -q");
+    assert_same_files(&dir.files(&shards[2]), &dir.files("second"));
 
-    place.refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
-    place.refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
-    place.refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
-    place.write("other.jsonc", SMALL.replace("500ms", "501ms"));
-    place.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
-    place.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "other --set");
-    place.ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
-    place.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
+    dir.refused(&format!("merge small.jsonc {} {} -o no", shards[0], shards[1]), 2, "shards are missing: 2/3");
+    dir.refused(&format!("merge small.jsonc {} {0} {} -o no", shards[0], shards[1]), 2, "the same shard as");
+    dir.refused(&format!("merge small.jsonc {} one -o no", shards[0]), 2, "one: holds no shard");
+    dir.write("other.jsonc", SMALL.replace("500ms", "501ms"));
+    dir.refused(&format!("merge other.jsonc {} -o no", shards.join(" ")), 2, "another scenario");
+    dir.refused(&format!("merge small.jsonc {} --set cluster.nodes=6 -o no", shards.join(" ")), 2, "other --set");
+    dir.ok("sweep small.jsonc --shard 1/2 --seeds 2 -q -o half");
+    dir.refused(&format!("merge small.jsonc {} half -o no", shards[0]), 2, "has the seeds");
     // Results of another version of the program are not mixed in.
-    let journal = place.join(&shards[1]).join("runs.jsonl");
-    let whole = std::fs::read_to_string(&journal).expect("it is there");
-    std::fs::write(&journal, whole.replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    place.refused(
+    let journal = dir.join(&shards[1]).join("runs.jsonl");
+    let intact = std::fs::read_to_string(&journal).expect("it is there");
+    std::fs::write(&journal, intact.replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
+    dir.refused(
         &format!("merge small.jsonc {} -o no", shards.join(" ")),
         2,
         "runs.jsonl: it was written by dynamo-sim 9.",
     );
-    let cut: String = whole.lines().take(3).map(|line| format!("{line}\n")).collect();
+    let cut: String = intact.lines().take(3).map(|line| format!("{line}\n")).collect();
     std::fs::write(&journal, cut).expect("it can be written");
-    place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
-    std::fs::write(&journal, whole.replacen("\"seed\":", "\"sead\":", 1)).expect("it can be written");
-    place.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl:2: the line is damaged");
-    assert!(!place.join("no").exists(), "nothing is written");
+    dir.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs are missing");
+    std::fs::write(&journal, intact.replacen("\"seed\":", "\"sead\":", 1)).expect("it can be written");
+    dir.refused(&format!("merge small.jsonc {} -o no", shards.join(" ")), 2, "runs.jsonl:2: the line is damaged");
+    assert!(!dir.join("no").exists(), "nothing is written");
 }
 
 #[test]
 fn a_tiny_run_takes_about_a_kilobyte_of_a_shard() {
-    let place = small();
-    place.write("tiny.json", include_str!("../../../benches/tiny.json"));
-    place.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
-    let bytes: usize = text(&place.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
+    let dir = small();
+    dir.write("tiny.json", include_str!("../../../benches/tiny.json"));
+    dir.ok("sweep tiny.json --seeds 20 --shard 1/1 -q -o tiny");
+    let bytes: usize = text(&dir.files("tiny")["runs.jsonl"]).lines().skip(1).map(str::len).sum();
     assert!(bytes < 20 * 1_200, "{} bytes a run", bytes / 20);
 }
 
-/// Some places of a file, spread over it by a fixed rule, that hold what is wanted.
+/// Returns `count` offsets of bytes that match `wanted`, spread deterministically over `bytes`.
 fn places(bytes: &[u8], count: usize, wanted: impl Fn(u8) -> bool) -> Vec<usize> {
-    let all: Vec<usize> = (0..bytes.len()).filter(|&at| wanted(bytes[at])).collect();
-    // A prime step meets all kinds of fields.
-    (0..count).map(|number| all[number * 7_919 % all.len()]).collect()
+    let offsets: Vec<usize> = (0..bytes.len()).filter(|&offset| wanted(bytes[offset])).collect();
+    // A prime stride hits every kind of field.
+    (0..count).map(|number| offsets[number * 7_919 % offsets.len()]).collect()
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_changed_digit_in_a_shard_is_detected() {
-    let place = small();
+    let dir = small();
     for number in 1..=2 {
-        place.ok(&format!("sweep small.jsonc --seeds 2 --shard {number}/2 -q -o shard-{number}"));
+        dir.ok(&format!("sweep small.jsonc --seeds 2 --shard {number}/2 -q -o shard-{number}"));
     }
-    place.ok("merge small.jsonc shard-1 shard-2 -q -o merged");
+    dir.ok("merge small.jsonc shard-1 shard-2 -q -o merged");
     for (file, count) in [("runs.jsonl", 80), ("manifest.json", 30), ("scenario.json", 10)] {
-        let path = place.join("shard-2").join(file);
-        let whole = std::fs::read(&path).expect("it is there");
-        for at in places(&whole, count, |byte| byte.is_ascii_digit()) {
-            let mut damaged = whole.clone();
-            damaged[at] = b'0' + (damaged[at] - b'0' + 1 + at as u8 % 9) % 10;
+        let path = dir.join("shard-2").join(file);
+        let intact = std::fs::read(&path).expect("it is there");
+        for offset in places(&intact, count, |byte| byte.is_ascii_digit()) {
+            let mut damaged = intact.clone();
+            damaged[offset] = b'0' + (damaged[offset] - b'0' + 1 + offset as u8 % 9) % 10;
             std::fs::write(&path, damaged).expect("it can be written");
-            let says = if file == "runs.jsonl" { "shard-2/runs.jsonl" } else { "shard-2/" };
-            place.refused("merge small.jsonc shard-1 shard-2 -o no", 2, says);
+            let message = if file == "runs.jsonl" { "shard-2/runs.jsonl" } else { "shard-2/" };
+            dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, message);
         }
-        std::fs::write(&path, whole).expect("it can be written");
+        std::fs::write(&path, intact).expect("it can be written");
     }
-    // A journal that is whole in itself, but another: that of the same shard of other results.
-    place.ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
-    std::fs::copy(place.join("again/manifest.json"), place.join("shard-2/manifest.json")).expect("it can be copied");
-    place.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
-    std::fs::remove_file(place.join("shard-2/manifest.json")).expect("it is there");
-    place.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
-    assert!(!place.join("no").exists(), "nothing is written");
+    // The journal is intact, but the manifest is that of the same shard of a different sweep.
+    dir.ok("sweep small.jsonc --seeds 2 --shard 2/2 -q -o again --set cluster.nodes=6");
+    std::fs::copy(dir.join("again/manifest.json"), dir.join("shard-2/manifest.json")).expect("it can be copied");
+    dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "runs.jsonl: was damaged or edited");
+    std::fs::remove_file(dir.join("shard-2/manifest.json")).expect("it is there");
+    dir.refused("merge small.jsonc shard-1 shard-2 -o no", 2, "shard-2/manifest.json: ");
+    assert!(!dir.join("no").exists(), "nothing is written");
 }
 
-/// What is read of a journal, as the runs that it has; the error otherwise.
+/// Returns the `(setting, seed)` of each run in a journal.
 fn runs_of(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
     let mut runs = Vec::new();
     let each = |record: Record, _| {
@@ -238,71 +243,78 @@ fn runs_of(path: &Path, codec: &mut Codec) -> Result<Vec<(u32, u64)>, String> {
 #[test]
 #[ignore = "slow"]
 fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
-    let place = small();
+    let dir = small();
     let loaded = load(&Memory::new("small.jsonc", SMALL), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     let campaign = Campaign::new(loaded, Some((1, 3))).expect("they can be judged");
     let mut codec = Codec::new(&campaign);
     let header = Header::new("00ff".into(), (1, 3), None);
-    let path = place.join("journal.partial");
+    let path = dir.join("journal.partial");
     let mut written = Journal::begin(&path, &header).expect("it can be written");
-    let (mut all, mut rows) = (Vec::new(), Vec::new());
+    let (mut all_runs, mut rows) = (Vec::new(), Vec::new());
     for seed in 1..=3 {
         for setting in 0..campaign.loaded.settings.len() {
             let mut run = campaign.simulate_one(setting, seed).expect("it runs");
-            let at = written.add(&run.kept, &codec.text(&run)).expect("it can be written");
-            all.push((setting as u32, seed));
+            let position = written.add(&run.kept, &codec.text(&run)).expect("it can be written");
+            all_runs.push((setting as u32, seed));
             // These are read back only on demand.
             run.row.parts.clear();
             run.row.expected.clear();
             (run.row.weights, run.row.single_weights, run.row.samples) = Default::default();
-            rows.push((at, run.row));
+            rows.push((position, run.row));
         }
     }
     drop(written);
     for stays_open in [true, false] {
         let shelf = Shelf::open(&path, &codec, stays_open).expect("it is there");
-        assert!(rows.iter().all(|(at, row)| shelf.row(*at).as_ref() == Ok(row)), "stays open: {stays_open}");
+        assert!(
+            rows.iter().all(|(position, row)| shelf.row(*position).as_ref() == Ok(row)),
+            "stays open: {stays_open}"
+        );
     }
-    let whole = std::fs::read(&path).expect("it is there");
+    let intact = std::fs::read(&path).expect("it is there");
     let mut read = |bytes: &[u8]| {
         std::fs::write(&path, bytes).expect("it can be written");
         runs_of(&path, &mut codec)
     };
-    assert_eq!(read(&whole), Ok(all.clone()));
+    assert_eq!(read(&intact), Ok(all_runs.clone()));
 
-    for at in places(&whole, 500, |byte| byte.is_ascii_digit()) {
-        let mut damaged = whole.clone();
-        damaged[at] = b'0' + (damaged[at] - b'0' + 1 + at as u8 % 9) % 10;
-        let line = whole[..at].iter().filter(|byte| **byte == b'\n').count() + 1;
+    for position in places(&intact, 500, |byte| byte.is_ascii_digit()) {
+        let mut damaged = intact.clone();
+        damaged[position] = b'0' + (damaged[position] - b'0' + 1 + position as u8 % 9) % 10;
+        let line = intact[..position].iter().filter(|byte| **byte == b'\n').count() + 1;
         let reason = read(&damaged).expect_err("a digit has changed");
-        assert!(reason.contains(&format!("journal.partial:{line}: ")), "byte {at} is in line {line}: {reason}");
+        assert!(reason.contains(&format!("journal.partial:{line}: ")), "byte {position} is in line {line}: {reason}");
     }
-    for (number, at) in places(&whole, 1_000, |_| true).into_iter().enumerate() {
-        let mut damaged = whole.clone();
-        damaged[at] ^= 1 << (number % 8);
+    for (number, position) in places(&intact, 1_000, |_| true).into_iter().enumerate() {
+        let mut damaged = intact.clone();
+        damaged[position] ^= 1 << (number % 8);
         let found = read(&damaged);
-        // A last line without an end is as good as torn.
-        let is_torn = at == whole.len() - 1 && found.as_deref() == Ok(&all[..all.len() - 1]);
-        assert!(found.is_err() || is_torn, "bit {} of byte {at} has changed", number % 8);
+        // A last line without a newline counts as torn.
+        let is_torn = position == intact.len() - 1 && found.as_deref() == Ok(&all_runs[..all_runs.len() - 1]);
+        assert!(found.is_err() || is_torn, "bit {} of byte {position} has changed", number % 8);
     }
-    for at in places(&whole, 300, |_| true).into_iter().chain([0, 1, whole.len() - 1, whole.len()]) {
-        let lines = whole[..at].iter().filter(|byte| **byte == b'\n').count();
-        assert_eq!(read(&whole[..at]), Ok(all[..lines.saturating_sub(1)].to_vec()), "cut to {at} bytes");
+    for position in places(&intact, 300, |_| true).into_iter().chain([0, 1, intact.len() - 1, intact.len()]) {
+        let lines = intact[..position].iter().filter(|byte| **byte == b'\n').count();
+        assert_eq!(
+            read(&intact[..position]),
+            Ok(all_runs[..lines.saturating_sub(1)].to_vec()),
+            "cut to {position} bytes"
+        );
     }
-    let lines: Vec<&[u8]> = whole.split_inclusive(|byte| *byte == b'\n').collect();
-    for at in 0..lines.len() {
+    let lines: Vec<&[u8]> = intact.split_inclusive(|byte| *byte == b'\n').collect();
+    for position in 0..lines.len() {
         let mut doubled = lines.clone();
-        doubled.insert(at, lines[at]);
-        assert!(read(&doubled.concat()).is_err(), "line {} is there twice", at + 1);
-        for other in at + 1..lines.len() {
+        doubled.insert(position, lines[position]);
+        assert!(read(&doubled.concat()).is_err(), "line {} is there twice", position + 1);
+        for other in position + 1..lines.len() {
             let mut swapped = lines.clone();
-            swapped.swap(at, other);
-            assert!(read(&swapped.concat()).is_err(), "lines {} and {} are swapped", at + 1, other + 1);
+            swapped.swap(position, other);
+            assert!(read(&swapped.concat()).is_err(), "lines {} and {} are swapped", position + 1, other + 1);
         }
-        if at + 1 < lines.len() {
+        if position + 1 < lines.len() {
             let mut missing = lines.clone();
-            missing.remove(at);
-            assert!(read(&missing.concat()).is_err(), "line {} is missing", at + 1);
+            missing.remove(position);
+            assert!(read(&missing.concat()).is_err(), "line {} is missing", position + 1);
         }
     }
 }
@@ -310,15 +322,15 @@ fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
 #[cfg(unix)]
 #[test]
 fn an_interrupted_sweep_goes_on_where_it_stopped() {
-    let place = small();
-    place.ok("sweep small.jsonc -o whole -q");
-    let whole = place.files("whole");
+    let dir = small();
+    dir.ok("sweep small.jsonc -o whole -q");
+    let complete = dir.files("whole");
     for signal in ["INT", "TERM"] {
-        let output = place.stopped_midway(|process| process.signal(signal));
+        let output = dir.stopped_midway(|process| process.signal(signal));
         assert_eq!(output.status.code(), Some(130), "{signal}");
-        let said = text(&output.stderr);
-        assert!(said.contains("--resume"), "{said}");
-        let left = place.files("out");
+        let stderr = text(&output.stderr);
+        assert!(stderr.contains("--resume"), "{stderr}");
+        let left = dir.files("out");
         assert_eq!(
             left.keys().collect::<Vec<_>>(),
             ["journal.partial", "report.partial"],
@@ -328,10 +340,11 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
         let done = report["runs_done"].as_u64().expect("a number") as usize;
         assert_eq!((&report["complete"], &report["runs"]), (&false.into(), &(RUNS as u64).into()));
         assert!((3..RUNS).contains(&done), "{done}");
-        // Runs are begun seed by seed: the first is done in all settings, and its numbers are those of the whole.
+        // Runs start in seed order, so the first seed is done in all settings, and its numbers match the complete
+        // sweep.
         assert_eq!(report["seeds_done"][0], 1);
         let seeds = report["settings"][0]["seeds_done"].as_array().expect("a list");
-        let counts: Vec<f64> = place
+        let counts: Vec<f64> = dir
             .table("whole/runs.csv")
             .iter()
             .filter(|row| row["setting"] == "0")
@@ -344,66 +357,66 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
         assert_eq!(shown, [Some(median), Some(low), Some(high)]);
         assert!(numbers["level"].is_number(), "{numbers}");
 
-        place.refused("sweep small.jsonc -o out", 4, "--resume");
-        place.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
-        place.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
-        place.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
-        assert_same_files(&left, &place.files("out"));
-        place.ok("sweep small.jsonc -o out --resume -q -j 2");
-        assert_same_files(&whole, &place.files("out"));
-        std::fs::remove_dir_all(place.join("out")).expect("it can go");
+        dir.refused("sweep small.jsonc -o out", 4, "--resume");
+        dir.refused("sweep small.jsonc -o out --resume --seeds 3", 2, "has the seeds 1..12");
+        dir.refused("sweep small.jsonc -o out --resume --set cluster.nodes=6", 2, "other --set");
+        dir.refused("sweep small.jsonc -o out --resume --shard 1/2", 2, "not to shard 1/2");
+        assert_same_files(&left, &dir.files("out"));
+        dir.ok("sweep small.jsonc -o out --resume -q -j 2");
+        assert_same_files(&complete, &dir.files("out"));
+        std::fs::remove_dir_all(dir.join("out")).expect("it can go");
     }
-    place.refused("sweep small.jsonc -o whole --resume", 2, "nothing to resume");
-    place.refused("sweep small.jsonc -o nowhere --resume", 2, "nothing to resume");
-    assert!(!place.join("nowhere").exists());
+    dir.refused("sweep small.jsonc -o whole --resume", 2, "nothing to resume");
+    dir.refused("sweep small.jsonc -o nowhere --resume", 2, "nothing to resume");
+    assert!(!dir.join("nowhere").exists());
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_killed_sweep_can_be_resumed() {
-    let place = small();
-    place.ok("sweep small.jsonc -o out -q");
-    let whole = place.files("out");
-    // It begins anew over old results, which stay until the new ones are there.
-    place.stopped_midway(|process| process.child.kill().expect("it is our child"));
-    let journal = place.join("out/journal.partial");
-    let mut left = place.files("out");
+    let dir = small();
+    dir.ok("sweep small.jsonc -o out -q");
+    let complete = dir.files("out");
+    // The sweep starts over on top of the old results, which stay until the new ones are complete.
+    dir.stopped_midway(|process| process.child.kill().expect("it is our child"));
+    let journal = dir.join("out/journal.partial");
+    let mut left = dir.files("out");
     let lines = left.remove("journal.partial").expect("it is there");
-    assert_same_files(&whole, &left);
-    // Of the last line only a part reached the disk.
+    assert_same_files(&complete, &left);
+    // Only part of the last line reached the disk.
     let cut = &lines[..lines.len() - 100];
     std::fs::write(&journal, cut).expect("it can be written");
-    place.ok("sweep small.jsonc -o out --resume -q");
-    assert_same_files(&whole, &place.files("out"));
-    // Not even the first line did.
+    dir.ok("sweep small.jsonc -o out --resume -q");
+    assert_same_files(&complete, &dir.files("out"));
+    // Not even the first line reached the disk in full.
     std::fs::write(&journal, &lines[..20]).expect("it can be written");
-    place.ok("sweep small.jsonc -o out --resume -q");
-    assert_same_files(&whole, &place.files("out"));
-    // A line in the middle is damaged, or it is of another program.
+    dir.ok("sweep small.jsonc -o out --resume -q");
+    assert_same_files(&complete, &dir.files("out"));
+    // A line in the middle is damaged, or another program wrote the journal.
     let damaged = text(&lines).replacen("\"seed\":", "\"sead\":", 1);
     std::fs::write(&journal, damaged).expect("it can be written");
-    place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
+    dir.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:2: the line is damaged");
     std::fs::write(&journal, text(&lines).replacen("dynamo-sim 0.", "dynamo-sim 9.", 1)).expect("it can be written");
-    place.refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
+    dir.refused("sweep small.jsonc -o out --resume", 2, "it was written by dynamo-sim 9.");
     std::fs::write(&journal, "no journal\n").expect("it can be written");
-    place.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
-    // A killed writing of the files themselves: the journal has all runs, and some files are there.
+    dir.refused("sweep small.jsonc -o out --resume", 2, "journal.partial:1: is not the journal");
+    // Killed while writing the result files: the journal and some of the files exist, but the manifest does not.
     std::fs::write(&journal, &lines).expect("it can be written");
-    std::fs::remove_file(place.join("out/manifest.json")).expect("it is there");
-    place.ok("sweep small.jsonc -o out --resume -q");
-    assert_same_files(&whole, &place.files("out"));
+    std::fs::remove_file(dir.join("out/manifest.json")).expect("it is there");
+    dir.ok("sweep small.jsonc -o out --resume -q");
+    assert_same_files(&complete, &dir.files("out"));
 }
 
 #[test]
 fn the_aggregates_of_a_sweep_match_its_runs() {
-    let place = small();
-    place.ok("sweep small.jsonc -o out -q");
-    let runs = place.table("out/runs.csv");
-    let of = |setting: &str, metric: &str| -> Vec<Option<f64>> {
-        let own = runs.iter().filter(|row| row["setting"] == setting);
-        own.map(|row| row[metric].parse().ok()).collect()
+    let dir = small();
+    dir.ok("sweep small.jsonc -o out -q");
+    let runs = dir.table("out/runs.csv");
+    let metric_values = |setting: &str, metric: &str| -> Vec<Option<f64>> {
+        let setting_runs = runs.iter().filter(|row| row["setting"] == setting);
+        setting_runs.map(|row| row[metric].parse().ok()).collect()
     };
-    let rows = place.table("out/differences.csv");
+    let rows = dir.table("out/differences.csv");
     // The settings are n=1 w=1, n=3 w=1, n=3 w=2: two pairs of neighbours.
     let pairs = |row: &BTreeMap<String, String>| (row["setting"].clone(), row["versus"].clone(), row["axis"].clone());
     let mut found: Vec<_> = rows.iter().map(pairs).collect();
@@ -411,42 +424,44 @@ fn the_aggregates_of_a_sweep_match_its_runs() {
     let pair = |a: &str, b: &str, axis: &str| (a.to_string(), b.to_string(), axis.to_string());
     assert_eq!(found, [pair("1", "0", "n"), pair("2", "1", "w")]);
     for row in &rows {
-        let wanted = paired(&of(&row["setting"], &row["metric"]), &of(&row["versus"], &row["metric"]));
-        let wanted = wanted.expect("both settings have the metric");
+        let expected =
+            paired(&metric_values(&row["setting"], &row["metric"]), &metric_values(&row["versus"], &row["metric"]));
+        let expected = expected.expect("both settings have the metric");
         let number = |name: &str| row[name].parse::<f64>().expect("a number");
         for (name, value) in
-            [("difference", wanted.median), ("low", wanted.low), ("high", wanted.high), ("level", wanted.level)]
+            [("difference", expected.median), ("low", expected.low), ("high", expected.high), ("level", expected.level)]
         {
             assert!((number(name) - value).abs() < 2e-6, "{name} of {row:?} is {value}");
         }
-        assert_eq!(row["seeds"], wanted.seeds.to_string());
+        assert_eq!(row["seeds"], expected.seeds.to_string());
     }
-    // A put that waits for two answers takes longer than one that waits for the first, and never the other way round.
+    // A put that waits for two acks takes longer than one that waits for the first, and never the other way round.
     let put =
         rows.iter().find(|row| row["setting"] == "2" && row["metric"] == "put.latency.p50_ms").expect("it is there");
     let number = |name: &str| put[name].parse::<f64>().expect("a number");
     assert!(number("low") > 0.0 && number("difference") > 0.2, "{put:?}");
-    // Both settings have met the same arrivals and the same delays: the difference is known better than its parts.
+    // Both settings saw the same arrivals and delays, so the paired difference has a narrower interval than an unpaired
+    // one.
     let [two, one] = ["2", "1"].map(|setting| {
-        let values: Vec<f64> = of(setting, "put.latency.p50_ms").into_iter().flatten().collect();
+        let values: Vec<f64> = metric_values(setting, "put.latency.p50_ms").into_iter().flatten().collect();
         median_interval(&values).expect("there are values")
     });
     let unpaired = (two.high - one.low) - (two.low - one.high);
     let width = number("high") - number("low");
     assert!(width < 0.7 * unpaired, "{width} against {unpaired}");
 
-    let latency = place.table("out/latency.csv");
+    let latency = dir.table("out/latency.csv");
     let cell = |quantile: &str| {
-        let is = |row: &&BTreeMap<String, String>| {
+        let is_match = |row: &&BTreeMap<String, String>| {
             row["setting"] == "0" && row["op"] == "get" && row["outcome"] == "ok" && row["quantile"] == quantile
         };
-        latency.iter().find(is).map(|row| row["latency_ms"].clone()).expect("it is there")
+        latency.iter().find(is_match).map(|row| row["latency_ms"].clone()).expect("it is there")
     };
     assert!(!cell("0.99").is_empty(), "1,200 gets are enough for P99 although the hundred of a run are not");
     assert_eq!((cell("0.999"), cell("0.9999")), (String::new(), String::new()), "and too few for P99.9");
-    assert!(of("0", "get.latency.p99_ms").iter().all(Option::is_none));
+    assert!(metric_values("0", "get.latency.p99_ms").iter().all(Option::is_none));
 
-    let windows = place.table("out/windows.csv");
+    let windows = dir.table("out/windows.csv");
     let names: Vec<&str> =
         windows.iter().filter(|row| row["setting"] == "1").map(|row| row["window"].as_str()).collect();
     assert_eq!(names, ["before", "during", "after", "off", "recovery"]);
@@ -456,27 +471,31 @@ fn the_aggregates_of_a_sweep_match_its_runs() {
         median.expect("a number") < 1.0 && low.expect("a number") < 1.0,
         "the only copy of some keys is away: {off:?}"
     );
-    let fresh = place.table("out/staleness.csv");
+    let fresh = dir.table("out/staleness.csv");
     assert!(fresh.iter().any(|row| row["setting"] == "2" && row["after_ms"] == "50.0"), "{fresh:?}");
 }
 
 #[test]
 fn distributions_hold_the_samples_of_all_seeds() {
-    let place = small();
-    place.ok("sweep small.jsonc --set sweep.axes=[] --seeds 2 -q -o both");
+    let dir = small();
+    dir.ok("sweep small.jsonc --set sweep.axes=[] --seeds 2 -q -o both");
     for seed in [1, 2] {
-        place.ok(&format!("run small.jsonc --set sweep.axes=[] --seed {seed} -q -o {seed}"));
+        dir.ok(&format!("run small.jsonc --set sweep.axes=[] --seed {seed} -q -o {seed}"));
     }
     let mut compared = 0;
-    for row in place.table("both/latency.csv").iter().filter(|row| row["quantile"] == "1.0") {
+    for row in dir.table("both/latency.csv").iter().filter(|row| row["quantile"] == "1.0") {
         let is_same = |other: &BTreeMap<String, String>| {
             ["op", "outcome", "quantile"].iter().all(|name| other[*name] == row[*name])
         };
-        let of = |seed: &str| place.table(&format!("{seed}/latency.csv")).into_iter().find(is_same);
-        let seeds: Vec<_> = ["1", "2"].into_iter().filter_map(of).collect();
+        let row_for_seed = |seed: &str| dir.table(&format!("{seed}/latency.csv")).into_iter().find(is_same);
+        let seeds: Vec<_> = ["1", "2"].into_iter().filter_map(row_for_seed).collect();
         let number = |row: &BTreeMap<String, String>, name: &str| row[name].parse::<f64>().expect("a number");
-        assert_eq!(number(row, "samples"), seeds.iter().map(|it| number(it, "samples")).sum::<f64>(), "{row:?}");
-        let greatest = seeds.iter().map(|it| number(it, "latency_ms")).fold(0.0, f64::max);
+        assert_eq!(
+            number(row, "samples"),
+            seeds.iter().map(|seed_row| number(seed_row, "samples")).sum::<f64>(),
+            "{row:?}"
+        );
+        let greatest = seeds.iter().map(|seed_row| number(seed_row, "latency_ms")).fold(0.0, f64::max);
         assert_eq!(number(row, "latency_ms"), greatest, "{row:?}");
         compared += 1;
     }
@@ -485,9 +504,9 @@ fn distributions_hold_the_samples_of_all_seeds() {
 
 #[test]
 fn the_summary_names_the_settings_on_the_pareto_frontier() {
-    let place = small();
-    let printed = place.ok("sweep small.jsonc -o out -j 2");
-    let summary = json(&place.files("out")["summary.json"]);
+    let dir = small();
+    let printed = dir.ok("sweep small.jsonc -o out -j 2");
+    let summary = json(&dir.files("out")["summary.json"]);
     let mut setting = summary["settings"][2].clone();
     assert!(setting.as_object_mut().and_then(|keys| keys.remove("guarantees")).is_some());
     let others = setting.as_object_mut().and_then(|keys| keys.remove("other_harms")).expect("reads can miss writes");
@@ -506,7 +525,7 @@ fn the_summary_names_the_settings_on_the_pareto_frontier() {
     assert_eq!(frontier["of"].as_array().map(Vec::len), Some(5), "vector clocks lose writes: {frontier}");
     assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");
     assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: all settings"));
-    assert!(place.ok("report out --text --details").contains("On the frontier: all settings"));
+    assert!(dir.ok("report out --text --details").contains("On the frontier: all settings"));
     for text in ["skipped n=1, w=2, r=1", "12 seeds combined"] {
         assert!(printed.contains(text), "{printed}");
     }
@@ -514,8 +533,8 @@ fn the_summary_names_the_settings_on_the_pareto_frontier() {
 
 #[test]
 fn a_dry_run_prints_the_plan_and_writes_nothing() {
-    let place = small();
-    let plan = place.ok("sweep small.jsonc --dry-run -j 2");
+    let dir = small();
+    let plan = dir.ok("sweep small.jsonc --dry-run -j 2");
     for text in [
         "runs        36 (3 settings, seeds 1 to 12)",
         "operations  about 7,200",
@@ -526,34 +545,34 @@ fn a_dry_run_prints_the_plan_and_writes_nothing() {
     ] {
         assert!(plan.contains(text), "{plan}");
     }
-    let plan = place.ok("sweep small.jsonc --dry-run --shard 2/5 --format json -o there");
+    let plan = dir.ok("sweep small.jsonc --dry-run --shard 2/5 --format json -o there");
     let plan = json(plan.as_bytes());
     assert_eq!((&plan["runs"], &plan["operations"], &plan["out"]), (&7.into(), &1400.0.into(), &"there".into()));
-    assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
+    assert_eq!(entries(dir.path()).len(), 1, "the scenario is alone");
 }
 
 #[test]
 fn bad_input_is_refused_before_anything_runs() {
-    let place = small();
+    let dir = small();
     for shard in ["0/3", "4/3", "x", "1/0", "1", "-1/3", "1/3/5"] {
-        place.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
+        dir.refused(&format!("sweep small.jsonc --shard={shard}"), 2, "--shard");
     }
-    place.refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
-    place.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
-    place.write(
+    dir.refused_with("sweep small.jsonc --shard 4/3", 2, &["--shard", "4/3", "1 to 3"]);
+    dir.refused("sweep small.jsonc --resume --force", 2, "cannot be used with");
+    dir.write(
         "typo.json",
         SMALL
             .replace("  // A comment stays in the copy of the scenario.\n", "")
             .replace("cluster.replication.w", "cluster.replicaton.w"),
     );
-    place.refused("sweep typo.json", 2, "typo.json:");
-    place.refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
-    place.write("file", "");
-    place.refused("sweep small.jsonc -o file", 4, "is a file");
-    place.refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
-    place.refused("sweep small.jsonc --seeds 1000000", 2, "more than");
-    assert!(!place.join("results").exists());
+    dir.refused("sweep typo.json", 2, "typo.json:");
+    dir.refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
+    dir.write("file", "");
+    dir.refused("sweep small.jsonc -o file", 4, "is a file");
+    dir.refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");
+    dir.refused("sweep small.jsonc --seeds 1000000", 2, "more than");
+    assert!(!dir.join("results").exists());
     if Path::new("/proc/version").exists() {
-        place.refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
+        dir.refused("sweep small.jsonc -o /proc/out", 4, "/proc/out");
     }
 }

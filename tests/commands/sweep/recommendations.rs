@@ -1,4 +1,4 @@
-//! What a sweep advises: its harms, its frontier, and the settings that meet its bounds.
+//! Tests the conclusions of a sweep: its harms, its Pareto frontier, and the settings that meet its bounds.
 
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind, Results, Scenario, Status, Sweep};
 use serde_json::json;
@@ -21,7 +21,7 @@ fn frontier(results: &Results) -> Frontier {
     results.frontier().filter(|frontier| frontier.conclusive).expect("the settings are compared")
 }
 
-/// The terminal's text without styles and line breaks.
+/// Returns the detailed terminal output without styles and line breaks.
 fn screen(sweep: &Sweep) -> String {
     let text = sweep.details(100).expect("it can be read");
     let mut pieces = text.split('\u{1b}');
@@ -41,8 +41,8 @@ fn names(results: &Results, fit: Fit) -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn writes_lost_in_a_minority_of_runs_are_shown_and_affect_the_frontier() {
-    let place = folder(&[]);
-    let sweep = fixture("one-copy-wins").seeds(100).validate().and_then(|plan| plan.sweep_into(place.join("out")));
+    let dir = folder(&[]);
+    let sweep = fixture("one-copy-wins").seeds(100).validate().and_then(|plan| plan.sweep_into(dir.join("out")));
     let sweep = sweep.expect("it is valid");
     assert_eq!(sweep.settings()[0].metric("lost.writes"), Some(0.0), "the median hides them");
     let (one, three) = (harm(&sweep, 0, HarmKind::LostWrites), harm(&sweep, 1, HarmKind::LostWrites));
@@ -53,7 +53,7 @@ fn writes_lost_in_a_minority_of_runs_are_shown_and_affect_the_frontier() {
     assert_has_all(&three.text(), &["0 in 100", "3.62%"]);
     assert_eq!(frontier(&sweep).best, [0, 1]);
     assert_shows(&sweep, &["#0 copies=N1W1 25,687 42 of 100", "others: 0 in 100", "3.62%"]);
-    let row = &place.table("out/summary.csv")[0];
+    let row = &dir.table("out/summary.csv")[0];
     assert_eq!([&row["harms.lost_writes.total"], &row["harms.lost_writes.runs_with"]], ["25687", "42"]);
     assert_eq!((row["harms.lost_writes.high"].parse(), &row["harms.stale_reads.total"][..]), (Ok(one.high), ""));
 }
@@ -86,8 +86,8 @@ fn no_setting_dominates_one_that_lost_fewer_writes() {
 #[ignore = "slow"]
 fn a_higher_w_stays_on_the_frontier_although_no_write_was_lost() {
     let short = fixture("durability").set("duration", "30d").expect("it is a field");
-    let of_clients = short.clone().axis("w", "clients.app.w", [1, 2]).expect("it is a field");
-    for (scenario, [faster, safer]) in [(short, ["N=3 R=2 W=1", "N=3 R=2 W=2"]), (of_clients, ["w=1", "w=2"])] {
+    let client_axis = short.clone().axis("w", "clients.app.w", [1, 2]).expect("it is a field");
+    for (scenario, [faster, safer]) in [(short, ["N=3 R=2 W=1", "N=3 R=2 W=2"]), (client_axis, ["w=1", "w=2"])] {
         let sweep = swept(&scenario);
         let found = frontier(&sweep);
         assert_eq!(found.best, [0, 1]);
@@ -174,7 +174,7 @@ fn a_large_sweep_names_a_few_of_the_settings_that_dominate_one() {
     assert_eq!(found.dominated[12].by, (0..10).collect::<Vec<u32>>(), "all would be quadratic");
 }
 
-/// `slo.json` with one setting for each way to come out.
+/// Returns `slo.json` reduced to one setting for each outcome.
 fn slo_in_short() -> Scenario {
     let points = [[3, 1, 1], [3, 1, 2], [3, 2, 2]].map(|[n, r, w]| {
         let set = json!({ "cluster.replication.n": n, "cluster.replication.r": r, "cluster.replication.w": w });
@@ -212,14 +212,14 @@ fn a_sweep_with_too_few_seeds_gives_no_verdict_but_names_the_best_setting_so_far
 #[test]
 fn opening_sweeps_of_old_releases_recomputes_the_pareto_front_and_the_recommendation() {
     for release in ["be0eea6", "1b82a3f", "format-3"] {
-        let place: Folder = folder(&[]);
-        copy(&crate::common::released(release), place.path());
-        assert!(place.read("sweep/summary.json").contains("is dominated by"), "{release}: by three seeds");
-        let stored = Results::open(place.join("sweep")).expect("it opens");
+        let dir: Folder = folder(&[]);
+        copy(&crate::common::released(release), dir.path());
+        assert!(dir.read("sweep/summary.json").contains("is dominated by"), "{release}: by three seeds");
+        let stored = Results::open(dir.join("sweep")).expect("it opens");
         assert!(stored.frontier().is_some_and(|frontier| !frontier.conclusive && frontier.dominated.is_empty()));
-        // Merging has the runs themselves.
-        place.ok("merge stored.json shard-1-of-2 shard-2-of-2 -o merged -q");
-        let merged = Results::open(place.join("merged")).expect("it opens");
+        // Merging recomputes everything from the individual runs.
+        dir.ok("merge stored.json shard-1-of-2 shard-2-of-2 -o merged -q");
+        let merged = Results::open(dir.join("merged")).expect("it opens");
         let counts = |results: &Results| -> Vec<_> {
             results.harms().iter().map(|harm| (harm.kind, harm.total, harm.operations, harm.runs_with)).collect()
         };
@@ -247,6 +247,6 @@ fn the_nrw_tradeoff_example_has_four_pareto_dominated_settings() {
     };
     let dominated = frontier(&sweep).dominated.into_iter();
     let dominated =
-        dominated.map(|one| [one.setting].into_iter().chain(one.by).map(name).collect::<Vec<_>>().join(" "));
+        dominated.map(|entry| [entry.setting].into_iter().chain(entry.by).map(name).collect::<Vec<_>>().join(" "));
     assert_eq!(dominated.collect::<Vec<_>>(), ["222 212 322", "323 313", "332 322", "333 313 323"]);
 }

@@ -1,4 +1,4 @@
-//! A sweep gives the same results in memory, on disk, from shards, resumed and replayed.
+//! Tests that a sweep gives the same results in every mode: in memory, on disk, from shards, resumed and replayed.
 
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
@@ -7,9 +7,9 @@ use crate::common::{Dice, copy_of, folder, one_line, printed, root, search_size}
 
 fn files(results: &Results) -> Vec<(String, String)> {
     let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
-    let mut all: Vec<_> = results.file_names().map(|name| (name.to_string(), text(name))).collect();
-    all.sort();
-    all
+    let mut contents: Vec<_> = results.file_names().map(|name| (name.to_string(), text(name))).collect();
+    contents.sort();
+    contents
 }
 
 #[track_caller]
@@ -26,22 +26,22 @@ fn assert_one_road(scenario: &Scenario, case: &str) {
         "resumed/journal.partial",
         String::from_iter(folder.read("disk/journal.jsonl").split_inclusive('\n').take(3)),
     );
-    let roads = [
+    let modes = [
         ("in memory", plan.sweep()),
         ("from shards", plan.merge(&shards, Coverage::Complete, folder.join("merged"))),
         ("resumed", plan.sweep_into(Destination::new(folder.join("resumed")).existing(Existing::Resume))),
     ];
-    for (road, sweep) in roads {
-        let own = files(&sweep.unwrap());
-        assert!(own.iter().map(|(name, _)| name).eq(on_disk.iter().map(|(name, _)| name)), "{case}, {road}");
+    for (mode, sweep) in modes {
+        let actual = files(&sweep.unwrap());
+        assert!(actual.iter().map(|(name, _)| name).eq(on_disk.iter().map(|(name, _)| name)), "{case}, {mode}");
         // The manifest differs whenever another file does.
-        for ((name, own), (_, stored)) in own.iter().zip(&on_disk).rev() {
-            let first = own.lines().zip(stored.lines()).find(|(own, stored)| own != stored);
-            assert!(own == stored, "{case}, {road}: {name} has {first:?}");
+        for ((name, actual), (_, stored)) in actual.iter().zip(&on_disk).rev() {
+            let first = actual.lines().zip(stored.lines()).find(|(actual, stored)| actual != stored);
+            assert!(actual == stored, "{case}, {mode}: {name} has {first:?}");
         }
     }
-    let said = one_line(&printed(&folder.run("replay disk --details")));
-    assert!(said.contains("✓ Reproduced"), "{case}: {said}");
+    let output = one_line(&printed(&folder.run("replay disk --details")));
+    assert!(output.contains("✓ Reproduced"), "{case}: {output}");
 }
 
 fn handed(name: &str) -> Scenario {
@@ -75,7 +75,7 @@ fn results_that_did_not_record_their_ranking_replay_with_it() {
     }
 }
 
-/// A small sweep with a fault, and with a bound, a ranking and a column on drawn numbers.
+/// Returns a small sweep with a fault, and with a bound, a ranking and a column on random metrics, and its description.
 fn drawn(seed: u64) -> (Scenario, String) {
     let mut dice = Dice::new(seed);
     let text = format!(
@@ -97,8 +97,8 @@ fn drawn(seed: u64) -> (Scenario, String) {
     let usual: Vec<_> = Metric::all().iter().map(Metric::to_string).collect();
     let mut number = || {
         loop {
-            let all = dice.pick(&[&rare[..], &usual, &usual]);
-            let name = dice.pick(all) + dice.pick(&["", "", " in away", " of app", " in after of probe"]);
+            let candidates = dice.pick(&[&rare[..], &usual, &usual]);
+            let name = dice.pick(candidates) + dice.pick(&["", "", " in away", " of app", " in after of probe"]);
             if scenario.clone().show(&name).is_ok_and(|shown| shown.validate().is_ok()) {
                 return name;
             }
@@ -108,10 +108,11 @@ fn drawn(seed: u64) -> (Scenario, String) {
         let [bounded, ranked, shown] = [number(), number(), number()];
         let bounds = ["< 5ms", "> 90%", "< 100", "< 1kB"].map(|limit| format!("{bounded} {limit}"));
         let with = |bound: &String| {
-            let all = scenario.clone().require(bound).ok()?.rank_by(&ranked).ok()?.show(&shown).ok()?;
-            all.validate()
+            let configured = scenario.clone().require(bound).ok()?.rank_by(&ranked).ok()?.show(&shown).ok()?;
+            configured
+                .validate()
                 .is_ok()
-                .then(|| (all, format!("draw {seed}: --require '{bound}' --by '{ranked}' --show '{shown}'")))
+                .then(|| (configured, format!("draw {seed}: --require '{bound}' --by '{ranked}' --show '{shown}'")))
         };
         if let Some(found) = bounds.iter().find_map(with) {
             return found;

@@ -1,4 +1,4 @@
-//! The judge's memory stays bounded during a run, and it measures the time until all copies are restored.
+//! Tests that the online checker's memory stays bounded, and that it measures the time until all replicas are restored.
 
 use dynamo_sim::check::judge::{Judge, Kept, Wants};
 use dynamo_sim::cluster;
@@ -8,7 +8,7 @@ use dynamo_sim::measure::judged::Judged;
 
 use crate::common::config;
 
-/// A judge that notes how much of each kind it ever kept at a time.
+/// Wraps the checker and records the peak size of its retained state.
 struct Watched<'a> {
     judge: Judge<'a>,
     most: Kept,
@@ -27,18 +27,18 @@ impl Observer for Watched<'_> {
     }
 }
 
-/// The most that the judge of a run kept at a time, what it kept in the end, and what it says.
+/// Runs a scenario, and returns the checker's peak retained state, its final retained state and its metrics.
 fn judged(scenario: &str) -> (Kept, Kept, Judged) {
     let config = config(scenario, &[], 1);
-    let mut watched = Watched { judge: Judge::new(&config, Wants::default()).unbatched(), most: Kept::default() };
-    cluster::run(&config, &mut [&mut watched]);
-    let last = watched.judge.kept();
-    (watched.most, last, watched.judge.finish().1)
+    let mut tracker = Watched { judge: Judge::new(&config, Wants::default()).unbatched(), most: Kept::default() };
+    cluster::run(&config, &mut [&mut tracker]);
+    let last = tracker.judge.kept();
+    (tracker.most, last, tracker.judge.finish().1)
 }
 
-/// One client and one key, and this besides.
+/// Runs one client on one key, and returns the checker's peak retained state and its metrics.
 fn one_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
-    let (most, _, numbers) = judged(&format!(
+    let (peak, _, metrics) = judged(&format!(
         r#"{{ "version": 1, "duration": "60s", "settle": "1s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "versioning": "dotted", "detector": "perfect",
             "read_repair": "off", "anti_entropy": "off", {cluster} }},
@@ -47,30 +47,32 @@ fn one_key(cluster: &str, mix: &str, script: &str) -> (Kept, Judged) {
             "mix": {mix}, "context": "last_read", "keys": {{ "uniform": {{ "count": 1 }} }} }} ],
           "script": [ {script} ] }}"#
     ));
-    assert!(numbers.acked > 50, "{}", numbers.acked);
-    (most, numbers)
+    assert!(metrics.acked > 50, "{}", metrics.acked);
+    (peak, metrics)
 }
 
 #[test]
 fn the_online_checkers_memory_does_not_grow_with_discarded_tombstones() {
     for deletes in [r#"{ "tombstone": { "keep": "50ms" } }"#, r#""remove""#] {
         let cluster = format!(r#""hints": "off", "deletes": {deletes}"#);
-        let (most, _) = one_key(&cluster, r#"{ "get": 2, "put": 1, "delete": 1 }"#, "");
-        assert!(most.standing < 10 && most.vulnerable < 10, "{deletes}: {most:?}");
+        let (peak, _) = one_key(&cluster, r#"{ "get": 2, "put": 1, "delete": 1 }"#, "");
+        assert!(peak.standing < 10 && peak.vulnerable < 10, "{deletes}: {peak:?}");
     }
 }
 
 #[test]
 fn the_judge_tracks_the_updates_of_one_key_in_an_outage_in_constant_space() {
     let crash = r#"{ "at": "1s", "crash": { "nodes": ["A", "B"] } }"#;
-    let (most, numbers) = one_key(r#""hints": { "scan_every": "1h" }"#, r#"{ "update": 1 }"#, crash);
-    assert!((1..3).contains(&most.vulnerable), "{most:?}");
-    assert!(numbers.vulnerability.max() > 20_000_000_000);
+    let (peak, metrics) = one_key(r#""hints": { "scan_every": "1h" }"#, r#"{ "update": 1 }"#, crash);
+    assert!((1..3).contains(&peak.vulnerable), "{peak:?}");
+    assert!(metrics.vulnerability.max() > 20_000_000_000);
 }
 
-/// How long after its end C's fault is over for K, which A, B and C own, D stands in for, and messages reach in 1 ms.
+/// Returns the time from the end of each fault on C until key K has recovered, or `None` if it never does.
+///
+/// A, B and C own K, D is the stand-in, and messages take 1 ms.
 fn recovery(cluster: &str, fault: &str) -> Vec<Option<Span>> {
-    let (_, last, numbers) = judged(&format!(
+    let (_, last, metrics) = judged(&format!(
         r#"{{ "version": 1, "settle": "20s",
           "cluster": {{ "nodes": ["A", "B", "C", "D"], "ring": {{ "owners": ["A", "B", "C", "D"] }},
             "versioning": "dotted", "detector": "perfect", "read_repair": "off", {cluster} }},
@@ -79,20 +81,21 @@ fn recovery(cluster: &str, fault: &str) -> Vec<Option<Span>> {
           "script": [ {fault},
             {{ "at": "2s", "client": "ann", "put": {{ "key": "K", "value": "v1", "via": "A" }} }} ] }}"#
     ));
-    let waiting = numbers.recoveries.iter().filter(|one| one.took.is_none()).count();
+    let waiting = metrics.recoveries.iter().filter(|entry| entry.took.is_none()).count();
     assert_eq!(last.recovering, waiting, "what is over is forgotten");
-    numbers.recoveries.iter().map(|one| one.took).collect()
+    metrics.recoveries.iter().map(|entry| entry.took).collect()
 }
 
 #[test]
 fn recovery_ends_when_the_next_hint_scan_has_delivered() {
     let mut arrivals = Vec::new();
-    for lasts in [4_000, 4_700, 5_400, 6_100] {
-        let cut = format!(r#"{{ "at": "1s", "for": "{lasts}ms", "cut": {{ "between": ["C", ["A", "B", "D"]] }} }}"#);
+    for duration_ms in [4_000, 4_700, 5_400, 6_100] {
+        let cut =
+            format!(r#"{{ "at": "1s", "for": "{duration_ms}ms", "cut": {{ "between": ["C", ["A", "B", "D"]] }} }}"#);
         let took = recovery(r#""anti_entropy": "off", "hints": { "scan_every": "3s" }"#, &cut);
         let [Some(took)] = took[..] else { panic!("{took:?}") };
         assert!(took > Span::ZERO && took <= Span::from_ms(3_001), "{took}");
-        arrivals.push((Span::from_ms(1_000 + lasts) + took).0 % 3_000_000_000);
+        arrivals.push((Span::from_ms(1_000 + duration_ms) + took).0 % 3_000_000_000);
     }
     arrivals.dedup();
     assert_eq!(arrivals.len(), 1, "scans are three seconds apart: {arrivals:?}");

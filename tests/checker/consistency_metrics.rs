@@ -1,7 +1,7 @@
-//! The judge's numbers in small scripts, each worked out by hand.
+//! Tests the checker's consistency metrics against hand-computed values for small scripts.
 //!
-//! Unless a step says otherwise, a message takes 1 ms and a node's message to itself no time. A put that A leads at 0 ms
-//! is on A at 1 ms and on B and C at 2 ms; its client hears of it at 4 ms.
+//! Unless a step says otherwise, a message takes 1 ms, and a node's message to itself takes no time. A put sent to
+//! coordinator A at 0 ms is on A at 1 ms and on B and C at 2 ms; its client gets the response at 4 ms.
 
 use dynamo_sim::campaign::{Checks, RunResult, simulate};
 use dynamo_sim::check::Property;
@@ -18,7 +18,7 @@ use crate::common::{
     assert_one_with_terms, assert_terms, folder, load_text, printed, read, run, summary_notices_of_kind,
 };
 
-/// Three owners of one key, no repair of any kind, and these steps.
+/// Returns a scenario that runs `steps` on one key with three owners and no repair mechanism.
 fn script(steps: &str) -> String {
     r#"{ "version": 1, "settle": "1s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "dotted",
@@ -29,49 +29,49 @@ fn script(steps: &str) -> String {
         .replace("STEPS", steps)
 }
 
-/// What a metric is of, after an `@`: `session.monotonic_reads.violations@client:bob`.
+/// Parses a metric with an optional filter after `@`, such as `session.monotonic_reads.violations@client:bob`.
 fn query(text: &str) -> Query {
-    let (path, narrow) = text.split_once('@').unwrap_or((text, ""));
-    let mut of = Narrow { window: None, client: None, nodes: None, step: None };
-    match narrow.split_once(':') {
-        Some(("client", name)) => of.client = Some(name.into()),
-        Some(("window", name)) => of.window = Some(name.into()),
-        _ => assert!(narrow.is_empty(), "{narrow}"),
+    let (path, suffix) = text.split_once('@').unwrap_or((text, ""));
+    let mut filter = Narrow { window: None, client: None, nodes: None, step: None };
+    match suffix.split_once(':') {
+        Some(("client", name)) => filter.client = Some(name.into()),
+        Some(("window", name)) => filter.window = Some(name.into()),
+        _ => assert!(suffix.is_empty(), "{suffix}"),
     }
-    Query { metric: metrics::parse(path).unwrap_or_else(|error| panic!("{path}: {error:?}")), narrow: of }
+    Query { metric: metrics::parse(path).unwrap_or_else(|error| panic!("{path}: {error:?}")), narrow: filter }
 }
 
-fn simulated(scenario: &str, set: &[(&str, &str)], asked: &[&str]) -> RunResult {
+fn simulated(scenario: &str, set: &[(&str, &str)], queries: &[&str]) -> RunResult {
     let loaded = load_text(scenario, set);
     let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|error| panic!("{error:?}"));
-    let wanted = Checks {
-        queries: asked.iter().map(|text| query(text)).collect(),
+    let checks = Checks {
+        queries: queries.iter().map(|text| query(text)).collect(),
         properties: Property::ALL.iter().copied().collect(),
         marks: false,
     };
-    let run = simulate(&built.config, 0, &wanted, false);
+    let run = simulate(&built.config, 0, &checks, false);
     for step in &run.end.steps {
         assert!(step.broken.as_ref().is_none_or(Vec::is_empty), "step {}: {:?}", step.step, step.broken);
     }
     run
 }
 
-/// The run has these numbers; and nothing is ever lost to truncation or for no reason.
+/// Asserts that the run has the expected metrics, and that no loss is unexplained or due to truncation.
 fn has(scenario: &str, set: &[(&str, &str)], expected: &[(&str, f64)]) -> RunResult {
-    let mut asked: Vec<&str> = expected.iter().map(|(text, _)| *text).collect();
-    asked.extend(["lost.truncation", "lost.unexplained"]);
-    let run = simulated(scenario, set, &asked);
+    let mut queries: Vec<&str> = expected.iter().map(|(text, _)| *text).collect();
+    queries.extend(["lost.truncation", "lost.unexplained"]);
+    let run = simulated(scenario, set, &queries);
     let value = |text: &str| run.answers[&query(text)].number();
-    let mut wrong: Vec<String> = expected
+    let mut mismatches: Vec<String> = expected
         .iter()
         .filter(|(text, wanted)| value(text) != Some(*wanted))
         .map(|(text, wanted)| format!("{text} is {:?}, not {wanted}", run.answers[&query(text)]))
         .collect();
     // Without an acknowledged write there is nothing to lose.
-    let never =
+    let forbidden =
         ["lost.truncation", "lost.unexplained"].into_iter().filter(|text| value(text).is_some_and(|n| n != 0.0));
-    wrong.extend(never.map(String::from));
-    assert!(wrong.is_empty(), "{}\n{:?}", wrong.join("\n"), run.findings);
+    mismatches.extend(forbidden.map(String::from));
+    assert!(mismatches.is_empty(), "{}\n{:?}", mismatches.join("\n"), run.findings);
     run
 }
 
@@ -114,7 +114,7 @@ fn copy_counts_and_convergence_times_are_exact_to_the_millisecond() {
     let length = run.end.ended_at.as_ms();
     assert!(length > 1_000.0, "it settles for a second after its last step: {length}");
     has(&slow, &[("duration", "1s")], &[("divergent_keys.mean", 40.0 / 1_000.0)]);
-    // All have it before the client hears of it.
+    // All replicas have the write before the client gets the response.
     let quick = script(r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } }"#);
     has(&quick, &[], &[("copies.at_ack.mean", 3.0), ("vulnerability.max", 0.0), ("convergence.time", 0.0)]);
 }
@@ -130,7 +130,7 @@ fn a_write_is_vulnerable_until_it_is_on_three_disks_however_it_gets_there() {
     let buffered =
         [("cluster.storage", r#"{ "write": "50ms", "workers": 2, "buffer": "on" }"#), ("cluster.read_repair", "on")];
     has(&script(put), &buffered, &[("vulnerability.max", 77.0)]);
-    // A repair reaches C at 14 ms and is on its disk at 64 ms, when it is no news any more.
+    // A read repair reaches C at 14 ms and is on its disk at 64 ms, although by then C already knows the version.
     let get = r#"{ "at": "10ms", "client": "bob", "get": { "key": "K", "via": "A" } }"#;
     has(&script(&format!("{put}, {get}")), &buffered, &[("vulnerability.max", 60.0)]);
 }
@@ -164,21 +164,21 @@ fn a_write_that_drops_below_w_copies_is_counted_but_not_lost() {
 
 #[test]
 fn each_lost_write_is_attributed_to_its_cause() {
-    let one = |cause: &'static str| vec![(cause, 1.0), ("lost.writes", 1.0)];
-    has(&of_folder("ce-5-skewed-clock"), &[], &one("lost.last_write_wins"));
+    let one_loss = |cause: &'static str| vec![(cause, 1.0), ("lost.writes", 1.0)];
+    has(&of_folder("ce-5-skewed-clock"), &[], &one_loss("lost.last_write_wins"));
     has(&of_folder("ce-5-skewed-clock"), &[], &[("lost.fraction", 0.5)]);
     let collision = of_folder("ce-6-same-coordinator");
-    has(&collision, &[], &one("lost.clock_collision"));
+    has(&collision, &[], &one_loss("lost.clock_collision"));
     has(&collision, &[], &[("siblings.false_dominance", 1.0), ("lost.fraction", 0.5)]);
-    // A write after it, which knows what hid the lost one, hides nothing itself.
+    // A later write that has seen the winning version hides nothing itself.
     let after = r#"{ "name": "p3", "at": "30ms", "client": "c2", "put": { "key": "K", "value": "v4", "via": "A" } },
     { "name": "final""#;
     let longer = collision.replacen(r#"{ "name": "final""#, after, 1);
     let changed = [("script.final.expect", "null")];
     has(&longer, &changed, &[("siblings.false_dominance", 1.0), ("lost.clock_collision", 1.0)]);
-    has(&of_folder("buffer-lost"), &[], &one("lost.unflushed"));
+    has(&of_folder("buffer-lost"), &[], &one_loss("lost.unflushed"));
 
-    // All owners are away: D takes the write for them, and dies, or forgets it.
+    // All owners are down. D accepts the write as a stand-in, and then loses its disk or lets the hint expire.
     let stand_in = script(
         r#"{ "at": "0ms", "for": "10s", "crash": { "nodes": ["A", "B", "C"] } },
            { "name": "w", "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "D", "w": 1 }, "expect": { "outcome": "ok" } },
@@ -190,20 +190,20 @@ fn each_lost_write_is_attributed_to_its_cause() {
         ("cluster.coordination.write_coordinator", r#""contacted""#),
     ];
     let dies = stand_in.replace("LATER", r#"{ "at": "5s", "for": "1s", "crash": { "nodes": "D", "disk": "lost" } }"#);
-    has(&dies, &sets, &one("lost.stand_in_crash"));
+    has(&dies, &sets, &one_loss("lost.stand_in_crash"));
     let forgets = stand_in.replace(",\n           LATER", "");
     let short = [("cluster.hints", r#"{ "scan_every": "1s", "ttl": "3s" }"#), sets[1], sets[2]];
-    has(&forgets, &short, &one("lost.hint_expired"));
+    has(&forgets, &short, &one_loss("lost.hint_expired"));
 
-    // The only copy goes with its disk.
+    // The only replica is lost with its disk.
     let only = |then: &str| {
         script(&format!(
             r#"{{ "at": "0ms", "client": "ann", "put": {{ "key": "K", "value": "v1", "via": "A", "w": 1, "reaches": ["A"] }} }}, {then}"#
         ))
     };
-    has(&only(r#"{ "at": "1s", "wipe": { "nodes": "A" } }"#), &[], &one("lost.disk_loss"));
+    has(&only(r#"{ "at": "1s", "wipe": { "nodes": "A" } }"#), &[], &one_loss("lost.disk_loss"));
     let crash = only(r#"{ "at": "1s", "for": "1s", "crash": { "nodes": "A", "disk": "lost" } }"#);
-    has(&crash, &[], &one("lost.disk_loss"));
+    has(&crash, &[], &one_loss("lost.disk_loss"));
 
     // A delete through the same coordinator, from a context without the write.
     let tombstone = script(
@@ -212,7 +212,7 @@ fn each_lost_write_is_attributed_to_its_cause() {
            { "at": "10ms", "client": "c1", "put": { "key": "K", "value": "v2", "via": "A", "context": "g1" } },
            { "at": "20ms", "client": "c2", "delete": { "key": "K", "via": "A", "context": "g2" } }"#,
     );
-    has(&tombstone, &[("cluster.versioning", r#""vector_clock""#)], &one("lost.tombstone"));
+    has(&tombstone, &[("cluster.versioning", r#""vector_clock""#)], &one_loss("lost.tombstone"));
     has(&tombstone, &[], &[("lost.writes", 0.0)]);
 }
 
@@ -228,12 +228,12 @@ fn a_hint_that_was_delivered_is_not_lost_with_its_stand_in() {
     has(&script(steps), &sets, &[("lost.disk_loss", 1.0), ("lost.stand_in_crash", 0.0)]);
 }
 
-/// Last write wins, a strict quorum, no repair, and these steps.
+/// Returns a scenario that runs `steps` with last write wins, a strict quorum and no repair.
 fn last_write_wins(steps: &str) -> String {
     script(steps).replace(r#""dotted""#, r#""last_write_wins", "replication": { "quorum": "strict" }"#)
 }
 
-/// All owners are on the other side of a cut, so ann's update is kept as hints. When they come home, ben's newer one is there.
+/// All owners are across a partition, so ann's update is stored as hints. They are delivered after ben's newer update.
 #[test]
 fn a_write_held_only_as_hints_is_lost_to_a_newer_one_under_last_write_wins() {
     let scenario = r#"{ "version": 1, "settle": "20s",
@@ -249,7 +249,7 @@ fn a_write_held_only_as_hints_is_lost_to_a_newer_one_under_last_write_wins() {
 
 #[test]
 fn a_put_that_two_nodes_coordinated_is_not_counted_as_lost() {
-    // D passes the put on to C, whose answer is lost on its way, and then to another owner.
+    // D forwards the put to C, whose response is lost, and then to another owner.
     let put = r#"{ "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "D", "context": "none" }, "expect": { "outcome": "ok" } },
       { "at": "5s", "inspect": { "key": "K" }, "expect": { "copies": { "v1": 3 } } },
       { "at": "6s", "client": "ann", "get": { "key": "K", "via": "A" }, "expect": { "stale": false } }"#;
@@ -265,7 +265,7 @@ fn a_put_that_two_nodes_coordinated_is_not_counted_as_lost() {
 
 #[test]
 fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
-    // C's clock is behind, so that v2 counts as older than v1, which ann has replaced by it.
+    // C's clock is behind, so v2 gets an older timestamp than v1, which it was meant to replace.
     let steps = r#"{ "at": "0s", "skew": { "nodes": "C", "by": "-500ms" } },
       { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } },
       { "at": "1100ms", "client": "ann", "put": { "key": "K", "value": "v2", "via": "C" } },
@@ -280,7 +280,7 @@ fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
     ];
     let run = has(&last_write_wins(steps), &[], &expected);
     assert!(is_violated(&run, Property::ReadYourWrites) && is_violated(&run, Property::Regular));
-    // Of two writes at a time either may be the last.
+    // Concurrent writes may be ordered either way.
     let together = steps.replace("1100ms", "1s").replace(
         r#""client": "ann", "put": { "key": "K", "value": "v1""#,
         r#""client": "bob", "put": { "key": "K", "value": "v1""#,
@@ -292,7 +292,7 @@ fn a_write_with_a_slow_clock_is_lost_and_violates_read_your_writes() {
 
 #[test]
 fn a_delayed_put_may_lose_to_a_concurrent_one_without_a_violation() {
-    // Ann's put is under way for 50 ms, in which bob's is done; by the clocks bob's is the later one.
+    // Ann's put is in flight for 50 ms. Bob's completes in that time, and has the later timestamp.
     let steps = r#"{ "at": "0s", "skew": { "nodes": "C", "by": "-500ms" } },
       { "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "C", "legs": { "client_request": "50ms" } } },
       { "at": "1010ms", "client": "bob", "put": { "key": "K", "value": "v2", "via": "A" }, "expect": { "latency": "4ms" } },
@@ -301,11 +301,11 @@ fn a_delayed_put_may_lose_to_a_concurrent_one_without_a_violation() {
     has(&last_write_wins(steps), &[], &none);
 }
 
-/// Each guarantee: a script in which the session has two chances and takes one, and nobody else has any.
+/// In each script, ann's session has two opportunities to violate the guarantee and does so once. Others have none.
 #[test]
 fn each_session_guarantee_counts_its_violations_and_their_rate() {
     let guarantees = ["read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads"];
-    let all =
+    let properties =
         [Property::ReadYourWrites, Property::MonotonicReads, Property::MonotonicWrites, Property::WritesFollowReads];
     let read_your_writes = r#"
       { "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } },
@@ -326,17 +326,18 @@ fn each_session_guarantee_counts_its_violations_and_their_rate() {
       { "at": "20ms", "client": "ann", "put": { "key": "K", "value": "v2", "via": "C", "context": "none", "w": 3 } },
       { "at": "30ms", "client": "ann", "put": { "key": "K", "value": "v3", "via": "C", "context": "g" } }"#;
     let scripts = [read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads];
-    for ((name, property), steps) in guarantees.iter().zip(all).zip(scripts) {
-        let [violations, per_million] = ["violations", "per_million"].map(|of| format!("session.{name}.{of}"));
-        let (of_ann, of_bob) = (format!("{violations}@client:ann"), format!("{violations}@client:bob"));
-        let run = simulated(&script(steps), &[], &[&violations, &per_million, &of_ann]);
+    for ((name, property), steps) in guarantees.iter().zip(properties).zip(scripts) {
+        let [violations, per_million] =
+            ["violations", "per_million"].map(|statistic| format!("session.{name}.{statistic}"));
+        let (ann_query, bob_query) = (format!("{violations}@client:ann"), format!("{violations}@client:bob"));
+        let run = simulated(&script(steps), &[], &[&violations, &per_million, &ann_query]);
         let value = |text: &str| run.answers[&query(text)].number();
-        let seen = [value(&violations), value(&per_million), value(&of_ann)];
-        assert_eq!(seen, [Some(1.0), Some(500_000.0), Some(1.0)], "{name}: {:?}", run.findings);
+        let actual = [value(&violations), value(&per_million), value(&ann_query)];
+        assert_eq!(actual, [Some(1.0), Some(500_000.0), Some(1.0)], "{name}: {:?}", run.findings);
         assert!(is_violated(&run, property), "{name}");
         if steps.contains("bob") {
-            let run = simulated(&script(steps), &[], &[&of_bob]);
-            assert_eq!(run.answers[&query(&of_bob)].number(), None, "{name}: bob never had a chance");
+            let run = simulated(&script(steps), &[], &[&bob_query]);
+            assert_eq!(run.answers[&query(&bob_query)].number(), None, "{name}: bob never had a chance");
         }
     }
 }
@@ -375,7 +376,7 @@ fn visible_failed_writes_and_resurrected_deletes_are_counted() {
     );
     assert!(is_violated(&run, Property::Linearizable) && !is_violated(&run, Property::Regular));
     assert!(!is_violated(&run, Property::AvailableWhenReachable), "the script itself lost the messages");
-    // Ann takes the dvd out; ben, who has not heard of it, adds a cd. Both versions together show the dvd, twice read.
+    // Ann removes the dvd, and ben concurrently adds a cd. The merged siblings contain the dvd, and are read twice.
     let cart = script(
         r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": ["book"], "via": "A", "reaches": ["A", "B"] } },
            { "at": "10ms", "client": "ben", "put": { "key": "K", "value": ["book", "cd", "dvd"], "via": "C", "w": 1, "reaches": ["C"] } },
@@ -407,8 +408,8 @@ fn clock_truncation_is_counted_as_a_false_sibling() {
 
 #[test]
 fn the_consistency_checker_distinguishes_linearizable_regular_and_weaker_histories() {
-    // v1 is read from 2 to 4 ms, v0 from 5 to 7 ms: had the second read begun a millisecond sooner, it could have come
-    // first. The write lasts from 0 to 22 ms and is in nobody's way.
+    // v1 is read from 2 to 4 ms, v0 from 5 to 7 ms. Had the second read begun 1 ms sooner, it could have been ordered
+    // first. The write lasts from 0 to 22 ms, so it constrains neither read.
     let inversion = of_folder("ce-1-new-old-inversion");
     has(
         &inversion,
@@ -430,11 +431,11 @@ fn the_consistency_checker_distinguishes_linearizable_regular_and_weaker_histori
     };
     let broken = [("atomicity.widening.max", 46.0), ("linearizable.violations", 1.0), ("regular.violations", 1.0)];
     has(&stale(""), &[], &broken);
-    // A key that is deleted is no register.
+    // A key that is deleted is not checked as a register.
     let deleted = stale(r#", { "at": "90ms", "client": "ann", "delete": { "key": "K", "via": "A" } }"#);
     let run = simulated(&deleted, &[], &["atomicity.widening.max"]);
     assert_eq!(run.answers[&query("atomicity.widening.max")].number(), None);
-    // A write of which nobody knows may come at any time.
+    // A write with an unknown outcome may take effect at any time.
     let open = script(
         r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] }, "expect": { "outcome": "timeout" } },
            { "at": "5s", "client": "bob", "get": { "key": "K", "via": "B", "r": 1, "reaches": ["B"] }, "expect": { "values": ["v0"] } },
@@ -461,7 +462,7 @@ fn expecting_an_unguaranteed_property_is_a_notice_and_an_impossible_one_an_error
     assert!(notices.is_empty(), "{notices:?}");
 }
 
-/// The files of a run: what never came about, the properties, the curve of divergence, the faults that had no effect.
+/// Result files record convergence that never happened, properties, the divergence timeline and ineffective faults.
 #[test]
 fn result_files_record_properties_divergence_and_faults_without_effect() {
     let directory = folder(&[]);
@@ -477,9 +478,9 @@ fn result_files_record_properties_divergence_and_faults_without_effect() {
     );
     std::fs::write(path.join("left.json"), scenario).expect("it can be written");
     let run = |arguments: &[&str]| printed(&run(arguments, path));
-    let shown = run(&["run", "left.json", "--out", "one"]);
+    let output = run(&["run", "left.json", "--out", "one"]);
     let read = |name: &str| {
-        std::fs::read_to_string(path.join(name)).unwrap_or_else(|error| panic!("{name}: {error}: {shown}"))
+        std::fs::read_to_string(path.join(name)).unwrap_or_else(|error| panic!("{name}: {error}: {output}"))
     };
     let summary: Json = serde_json::from_str(&read("one/summary.json")).expect("it is JSON");
     let metrics = summary["metrics"].as_object().expect("numbers");
@@ -488,18 +489,18 @@ fn result_files_record_properties_divergence_and_faults_without_effect() {
 
     let properties = summary["properties"].as_array().expect("a list");
     assert_eq!(properties.len(), Property::ALL.len(), "`all` looks at each");
-    let of = |name: &str| properties.iter().find(|one| one["name"] == name).expect("it is there");
-    let held = of("dots_unique");
+    let property = |name: &str| properties.iter().find(|entry| entry["name"] == name).expect("it is there");
+    let held = property("dots_unique");
     assert_eq!((&held["asserted"], &held["violations"], held.get("because")), (&true.into(), &0.into(), None));
-    let named = of("convergence");
+    let named = property("convergence");
     assert_eq!((&named["asserted"], &named["violations"]), (&true.into(), &1.into()));
     assert!(named["because"].as_str().is_some_and(|because| because.contains("key K")), "{named}");
-    let measured = of("replicas_never_go_back");
+    let measured = property("replicas_never_go_back");
     assert_eq!((&measured["asserted"], &measured["because"]), (&false.into(), &Threat::DisksLoseData.reason().into()));
 
     assert_one_with_terms(summary_notices_of_kind(&summary, "ineffective_faults"), &["idle"]);
     assert_one_with_terms(summary_notices_of_kind(&summary, "unguaranteed"), &["convergence"]);
-    assert!(!shown.contains("✗ replicas_never_go_back"), "{shown}");
+    assert!(!output.contains("✗ replicas_never_go_back"), "{output}");
 
     // On A from 1 ms on; B loses it at 100 ms; nothing changes after that.
     let mut timeline = csv::Reader::from_reader(read("one/timeline.csv").into_bytes().leak() as &[u8]);
@@ -510,12 +511,12 @@ fn result_files_record_properties_divergence_and_faults_without_effect() {
     run(&["run", "left.json", "--seeds", "1..2", "--out", "two"]);
     let mut runs = csv::Reader::from_reader(read("two/runs.csv").into_bytes().leak() as &[u8]);
     let names: Vec<String> = runs.headers().expect("a header").iter().map(String::from).collect();
-    let place =
+    let column_index =
         |wanted: &str| names.iter().position(|name| name == wanted).unwrap_or_else(|| panic!("no {wanted}: {names:?}"));
     let in_order = ["put.success", "lost.writes", "convergence.time_ms", "divergent_keys.max", "copies.min"];
-    let order = in_order.map(&place);
+    let order = in_order.map(&column_index);
     assert!(order.is_sorted(), "the order of the vocabulary: {order:?}");
     let first = runs.records().next().expect("a row").expect("it is read");
-    assert_eq!(&first[place("convergence.time_ms")], "inf");
+    assert_eq!(&first[column_index("convergence.time_ms")], "inf");
     assert!(read("two/summary.csv").contains(",inf,inf,inf,"));
 }

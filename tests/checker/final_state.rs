@@ -1,4 +1,4 @@
-//! What the replicas hold at the end of a run.
+//! Tests the verdicts on the final state of the replicas: convergence and resurrected deletes.
 
 use crate::common::gate_scenarios;
 
@@ -13,19 +13,19 @@ fn a_write_under_way_leaves_convergence_open_and_settling_decides() {
     }
 }
 
-/// With constant delays of a microsecond, no request is under way at the end.
+/// With constant delays of a microsecond, no request is in flight at the end.
 #[test]
 fn replicas_that_nothing_can_mend_violate_convergence_at_once() {
-    let place = gate_scenarios();
-    place.write(
+    let folder = gate_scenarios();
+    folder.write(
         "x.json",
         r#"{ "version": 2, "duration": "3s", "network": { "within_region": "1us" }, "expect": ["convergence"],
         "cluster": { "nodes": 3, "hints": "off", "anti_entropy": "off" }, "script": [{ "at": "1s", "for": "500ms", "crash": "n2" }],
         "clients": [{ "rate": "50/s", "keys": 1000, "mix": { "put": 1 } }] }"#,
     );
     for command in ["run --force", "check"] {
-        place.exits(&format!("{command} x.json --seeds 2"), 1, &["convergence"]);
-        place.exits(&format!("{command} x.json --seeds 2 --set cluster.anti_entropy=on"), 3, &["raise `settle`"]);
+        folder.exits(&format!("{command} x.json --seeds 2"), 1, &["convergence"]);
+        folder.exits(&format!("{command} x.json --seeds 2 --set cluster.anti_entropy=on"), 3, &["raise `settle`"]);
     }
 }
 

@@ -1,20 +1,20 @@
-//! Checkers of histories against histories whose verdicts are known, and against other checkers.
+//! Tests the history parsers and checkers against histories with known verdicts, and against other checkers.
 //!
-//! The corpora are other people's and not part of the project. The tests that read them are ignored unless asked for:
+//! The third-party corpora are not part of the project, so the tests that read them are ignored by default:
 //! `HISTORIES_DIR=… cargo test --test suite histories:: -- --ignored`.
 //!
-//! What is wrong with a checker, and which test finds it (each tried, a line changed):
+//! Each of these bugs was injected by changing one line:
 //!
-//! | mistake | found by |
+//! | bug | caught by |
 //! |---|---|
-//! | an operation may be placed after its return (`search`: `candidates`) | etcd logs, failed compare-and-set, a retried put |
-//! | operations of unknown outcome are dropped (`pairs`: `End::Unknown`) | etcd logs, reading a failed write |
-//! | they are closed at once instead of staying open to the end | etcd logs |
-//! | the state is no part of a configuration (`search`: `enter`) | etcd logs, key-value logs, small histories |
-//! | a failed compare-and-set tells nothing (`etcd`: `outcome`) | failed compare-and-set only: the etcd logs do not notice |
-//! | what failed may have happened (`jepsen`: `ended`) | reading a failed write |
-//! | keys are mixed up (`judge`: `by_key`) | key-value logs |
-//! | whatever leaves the state as it is is placed at once (`Model::observes`) | small histories |
+//! | an operation may be linearized after its return (`search`) | etcd logs, failed compare-and-set, a retried put |
+//! | operations with an unknown outcome are dropped (`builder`) | etcd logs, reading a failed write |
+//! | they return at once instead of staying open to the end | etcd logs |
+//! | the state is not part of a search configuration (`search`) | etcd logs, key-value logs, small histories |
+//! | a failed compare-and-set is ignored (`etcd::outcome`) | failed compare-and-set only: the etcd logs miss it |
+//! | a failed operation may have taken effect (`jepsen`) | reading a failed write |
+//! | keys are mixed up (`by_key`) | key-value logs |
+//! | any operation that keeps the state is linearized at once (`Model::observes`) | small histories |
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -33,7 +33,6 @@ use crate::common::{assert_first_error, assert_only_error, assert_terms, read_js
 
 const BUDGET: u64 = 1_000_000;
 
-/// The folder of the corpora.
 fn corpora() -> PathBuf {
     std::env::var_os("HISTORIES_DIR").expect("HISTORIES_DIR names the folder of the corpora").into()
 }
@@ -56,18 +55,18 @@ fn is_legal(history: &History) -> bool {
 fn etcd_logs_have_their_known_verdicts() {
     let folder = corpora();
     let verdicts = fs::read_to_string(folder.join("etcd-verdicts.csv")).unwrap();
-    let mut judged = 0;
+    let mut count = 0;
     for row in verdicts.lines().skip(1) {
         let (log, linearizable) = row.split_once(',').unwrap();
         let history = read(&fs::read_to_string(folder.join(log)).unwrap());
         assert!(history.operations.len() > 40, "{log} has operations");
         assert_eq!(is_legal(&history), linearizable == "true", "{log}");
-        judged += 1;
+        count += 1;
     }
-    assert!(judged >= 50, "{judged} logs judged");
+    assert!(count >= 50, "{count} logs judged");
 }
 
-/// Many objects of one kind, a key each. Linearizability is local, so the whole history has the verdict of its parts.
+/// A map with one object per key. Linearizability is local, so a history is legal if and only if each key's part is.
 struct Keyed<M>(M);
 
 impl<M: Model> Model for Keyed<M> {
@@ -82,7 +81,7 @@ impl<M: Model> Model for Keyed<M> {
         let initial = self.0.initial();
         let after = self.0.step(state.get(key).unwrap_or(&initial), input)?;
         let mut next = state.clone();
-        // An object in its first state is as if nobody had touched it.
+        // An object in its initial state is equivalent to an absent one.
         if after == initial {
             next.remove(key)
         } else {
@@ -136,7 +135,7 @@ fn a_failed_compare_and_set_shows_that_the_register_held_another_value() {
     assert!(is_legal(&read(&log("[1 2]"))));
 }
 
-/// In Knossos' histories `:fail` did not happen.
+/// In Knossos histories, a `:fail` operation did not take effect.
 #[test]
 fn reading_a_write_that_jepsen_marks_as_failed_is_not_linearizable() {
     let history = |outcome: &str| {
@@ -152,7 +151,7 @@ fn reading_a_write_that_jepsen_marks_as_failed_is_not_linearizable() {
     assert!(!is_legal(&read(&history("fail"))));
     assert!(is_legal(&read(&history("info"))));
     let reports = judge(&read(&history("fail")), None, BUDGET);
-    // The write that failed is no operation, so the read is the second one.
+    // The failed write is dropped, so the read is the second operation.
     assert!(
         matches!(&reports[..], [KeyReport { verdict: HistoryVerdict::Illegal { witness: 1, .. }, .. }]),
         "{reports:?}"
@@ -170,8 +169,8 @@ fn the_test_histories_of_conver_have_their_known_verdicts() {
         let operation = |op: &Json| {
             let value = op["value"].as_i64();
             let input = if op["op"] == "write" { RegisterCall::Write(value) } else { RegisterCall::Read(value) };
-            let at = |field: &str| op[field].as_u64().unwrap();
-            Operation::new(at("call"), at("ret"), input)
+            let time = |field: &str| op[field].as_u64().unwrap();
+            Operation::new(time("call"), time("ret"), input)
         };
         let history: Vec<_> = vector["ops"].as_array().unwrap().iter().map(operation).collect();
         let is_linearizable = check(&Register::default(), &history, BUDGET).is_legal();
@@ -198,7 +197,7 @@ fn exported_histories_keep_their_verdicts() {
     }
 }
 
-/// Small histories of one register, from a generator that is the same everywhere.
+/// A portable random generator of small single-register histories.
 struct Random(u64);
 
 impl Random {
@@ -210,20 +209,21 @@ impl Random {
         (bits ^ bits >> 31) % limit
     }
 
-    /// Up to seven operations, no two events at one instant; values are unique if wanted.
+    /// Generates up to seven operations with no simultaneous events. If `unique`, all written values differ.
     fn history(&mut self, unique: bool) -> Vec<Operation<RegisterCall>> {
         let count = 2 + self.below(6);
         let mut events: Vec<u64> = (0..count).flat_map(|op| [op, op]).collect();
-        for at in (1..events.len()).rev() {
-            events.swap(at, self.below(at as u64 + 1) as usize);
+        for index in (1..events.len()).rev() {
+            events.swap(index, self.below(index as u64 + 1) as usize);
         }
-        // Mostly short operations: events move towards their partner.
+        // Favor short operations by moving each event towards its partner.
         if self.below(3) > 0 {
             events.chunks_mut(6).for_each(<[u64]>::sort_unstable);
         }
         (0..count)
             .map(|op| {
-                let at: Vec<u64> = (0..).zip(&events).filter(|(_, owner)| **owner == op).map(|(at, _)| at).collect();
+                let at: Vec<u64> =
+                    (0..).zip(&events).filter(|(_, event_op)| **event_op == op).map(|(at, _)| at).collect();
                 let writes = self.below(2) == 0;
                 let value =
                     if unique && writes { op as i64 + 1 } else { self.below(if unique { count } else { 3 }) as i64 };
@@ -237,15 +237,15 @@ impl Random {
 
 const ZERO: Register = Register { initial: Some(0) };
 
-/// Tries every order.
+/// Returns whether the history is linearizable, by trying every order.
 fn by_permutation<M: Model>(model: &M, history: &[Operation<M::Input>]) -> bool {
     fn goes_on<M: Model>(model: &M, history: &[Operation<M::Input>], placed: u32, state: &M::State) -> bool {
-        let rest = || (0..history.len()).filter(|at| placed >> at & 1 == 0);
-        rest().all(|at| history[at].returned.is_none())
-            || rest().any(|at| {
-                let may_come = rest().all(|other| !history[other].is_before(&history[at]));
-                let after = model.step(state, &history[at].input).filter(|_| may_come);
-                after.is_some_and(|after| goes_on(model, history, placed | 1 << at, &after))
+        let rest = || (0..history.len()).filter(|index| placed >> index & 1 == 0);
+        rest().all(|index| history[index].returned.is_none())
+            || rest().any(|index| {
+                let is_eligible = rest().all(|other| !history[other].is_before(&history[index]));
+                let after = model.step(state, &history[index].input).filter(|_| is_eligible);
+                after.is_some_and(|after| goes_on(model, history, placed | 1 << index, &after))
             })
     }
     goes_on(model, history, 0, &model.initial())
@@ -255,12 +255,12 @@ fn by_stateright(history: &[Operation<RegisterCall>]) -> bool {
     use stateright::semantics::register::{Register, RegisterOp, RegisterRet};
     use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
     let mut tester = LinearizabilityTester::new(Register(0));
-    for (owner, ends) in in_order(history) {
-        match (history[owner].input, ends) {
-            (RegisterCall::Write(Some(value)), false) => tester.on_invoke(owner, RegisterOp::Write(value)).unwrap(),
-            (RegisterCall::Write(_), _) => tester.on_return(owner, RegisterRet::WriteOk).unwrap(),
-            (RegisterCall::Read(Some(value)), true) => tester.on_return(owner, RegisterRet::ReadOk(value)).unwrap(),
-            _ => tester.on_invoke(owner, RegisterOp::Read).unwrap(),
+    for (index, is_return) in in_order(history) {
+        match (history[index].input, is_return) {
+            (RegisterCall::Write(Some(value)), false) => tester.on_invoke(index, RegisterOp::Write(value)).unwrap(),
+            (RegisterCall::Write(_), _) => tester.on_return(index, RegisterRet::WriteOk).unwrap(),
+            (RegisterCall::Read(Some(value)), true) => tester.on_return(index, RegisterRet::ReadOk(value)).unwrap(),
+            _ => tester.on_invoke(index, RegisterOp::Read).unwrap(),
         };
     }
     tester.is_consistent()
@@ -269,27 +269,27 @@ fn by_stateright(history: &[Operation<RegisterCall>]) -> bool {
 fn by_todc(history: &[Operation<RegisterCall>]) -> bool {
     use todc_utils::specifications::register::{RegisterOperation, RegisterSpecification};
     use todc_utils::{Action, History, WGLChecker};
-    let action = |(owner, ends): (usize, bool)| {
-        let operation = match (history[owner].input, ends) {
+    let action = |(index, is_return): (usize, bool)| {
+        let operation = match (history[index].input, is_return) {
             (RegisterCall::Write(Some(value)), _) => RegisterOperation::Write(value),
             (RegisterCall::Read(value), true) => RegisterOperation::Read(value),
             _ => RegisterOperation::Read(None),
         };
-        (owner, if ends { Action::Response(operation) } else { Action::Call(operation) })
+        (index, if is_return { Action::Response(operation) } else { Action::Call(operation) })
     };
     let actions: Vec<_> = in_order(history).into_iter().map(action).collect();
     WGLChecker::<RegisterSpecification<i64>>::is_linearizable(History::from_actions(actions))
 }
 
-/// Beginnings and ends: whose, and whether it is an end.
+/// Returns invocations and returns in time order, as `(operation index, is_return)`.
 fn in_order(history: &[Operation<RegisterCall>]) -> Vec<(usize, bool)> {
     let mut events: Vec<(u64, usize, bool)> = Vec::new();
-    for (owner, operation) in history.iter().enumerate() {
-        events.push((operation.invoked, owner, false));
-        events.extend(operation.returned.map(|at| (at, owner, true)));
+    for (index, operation) in history.iter().enumerate() {
+        events.push((operation.invoked, index, false));
+        events.extend(operation.returned.map(|at| (at, index, true)));
     }
     events.sort_unstable();
-    events.into_iter().map(|(_, owner, ends)| (owner, ends)).collect()
+    events.into_iter().map(|(_, index, is_return)| (index, is_return)).collect()
 }
 
 #[test]
@@ -307,28 +307,28 @@ fn ten_thousand_small_histories_get_the_verdicts_of_other_checkers() {
             assert_eq!(ours, by_todc(&history), "by todc-utils, history {number}: {history:?}");
         }
         if let HistoryVerdict::Illegal { witness, .. } = verdict {
-            // Up to its return the history is legal, with it it is not.
+            // The history is legal up to the return of the offending operation, and illegal including it.
             let end = history[witness].returned.unwrap();
-            let cut = |keeps_witness: bool| {
+            let prefix = |keeps_witness: bool| {
                 let known = |o: &&Operation<RegisterCall>| {
                     o.invoked < end
                         && (o.returned.is_some_and(|at| at < end) || matches!(o.input, RegisterCall::Write(_)))
                 };
-                let mut cut: Vec<_> = history.iter().filter(known).cloned().collect();
-                for operation in cut.iter_mut().filter(|o| o.returned.is_some_and(|at| at >= end)) {
+                let mut prefix: Vec<_> = history.iter().filter(known).cloned().collect();
+                for operation in prefix.iter_mut().filter(|o| o.returned.is_some_and(|at| at >= end)) {
                     operation.returned = None;
                 }
-                cut.retain(|operation| operation.invoked != history[witness].invoked);
-                let mut own = history[witness].clone();
-                if !keeps_witness && matches!(own.input, RegisterCall::Write(_)) {
-                    own.returned = None;
+                prefix.retain(|operation| operation.invoked != history[witness].invoked);
+                let mut offender = history[witness].clone();
+                if !keeps_witness && matches!(offender.input, RegisterCall::Write(_)) {
+                    offender.returned = None;
                 }
-                if keeps_witness || own.returned.is_none() {
-                    cut.push(own);
+                if keeps_witness || offender.returned.is_none() {
+                    prefix.push(offender);
                 }
-                by_permutation(&ZERO, &cut)
+                by_permutation(&ZERO, &prefix)
             };
-            assert!(cut(false) && !cut(true), "witness {witness} of history {number}: {history:?}");
+            assert!(prefix(false) && !prefix(true), "witness {witness} of history {number}: {history:?}");
         }
         legal += u32::from(ours);
     }
@@ -342,14 +342,14 @@ fn verdicts_on_histories_with_siblings_match_brute_force() {
     for number in 0..5_000 {
         let mut history = Vec::new();
         for operation in random.history(true) {
-            let mut some = |of: u64| (1..=of).filter(|_| random.below(3) == 0).collect::<Vec<u64>>();
+            let mut subset = |max: u64| (1..=max).filter(|_| random.below(3) == 0).collect::<Vec<u64>>();
             let input = match operation.input {
                 RegisterCall::Write(id) => MultiValueCall::Write {
                     id: id.expect("it has a number") as u64,
-                    replaces: some(7),
+                    replaces: subset(7),
                     deletes: history.len() % 5 == 4,
                 },
-                _ => MultiValueCall::Read(some(4)),
+                _ => MultiValueCall::Read(subset(4)),
             };
             history.push(Operation { invoked: operation.invoked, returned: operation.returned, input });
         }
@@ -360,18 +360,18 @@ fn verdicts_on_histories_with_siblings_match_brute_force() {
     assert!((200..4_800).contains(&legal), "both verdicts occur: {legal}");
 }
 
-/// Tries every order of the writes and asks each read by itself.
+/// Returns whether the history is regular, by trying every write order and checking each read independently.
 fn regular_by_permutation(history: &[Operation<RegisterCall>]) -> bool {
     fn orders(writes: &[&Operation<RegisterCall>], order: &mut Vec<usize>, fits: &dyn Fn(&[usize]) -> bool) -> bool {
         if order.len() == writes.len() {
             return fits(order);
         }
-        (0..writes.len()).any(|at| {
+        (0..writes.len()).any(|index| {
             let rest = (0..writes.len()).filter(|other| !order.contains(other));
-            if order.contains(&at) || rest.clone().any(|other| writes[other].is_before(writes[at])) {
+            if order.contains(&index) || rest.clone().any(|other| writes[other].is_before(writes[index])) {
                 return false;
             }
-            order.push(at);
+            order.push(index);
             let found = orders(writes, order, fits);
             order.pop();
             found
@@ -382,10 +382,10 @@ fn regular_by_permutation(history: &[Operation<RegisterCall>]) -> bool {
     let fits = |order: &[usize]| {
         history.iter().filter(|o| !is_write(o)).all(|read| {
             let RegisterCall::Read(value) = read.input else { unreachable!("the others are writes") };
-            // The read comes after so many writes.
+            // Try placing the read after `count` writes.
             (0..=order.len()).any(|count| {
-                let last = order[..count].last().map(|&at| writes[at]);
-                let is_over = order[count..].iter().all(|&at| !writes[at].is_before(read));
+                let last = order[..count].last().map(|&index| writes[index]);
+                let is_over = order[count..].iter().all(|&index| !writes[index].is_before(read));
                 let has_begun = last.is_none_or(|write| !read.is_before(write));
                 let seen = last.map_or(RegisterCall::Write(Some(0)), |write| write.input);
                 has_begun && is_over && seen == RegisterCall::Write(value)
@@ -409,7 +409,7 @@ fn verdicts_on_regularity_match_brute_force() {
     assert!((300..2_700).contains(&regular), "both verdicts occur: {regular}");
 }
 
-/// A history that is too much ends in "undecided", not in a search without end; one that is only long does not.
+/// A history that is too complex is undecided instead of being searched forever. One that is merely long is decided.
 #[test]
 fn the_linearizability_search_stops_when_its_budget_is_spent() {
     let mut history = Vec::new();
@@ -418,8 +418,8 @@ fn the_linearizability_search_stops_when_its_budget_is_spent() {
     }
     history.push(Operation::new(2_000, 2_001, RegisterCall::Read(Some(77))));
     assert_eq!(check(&ZERO, &history, 5_000), HistoryVerdict::Undecided { states: 5_000 });
-    let many = |at: u64| Operation::new(2 * at, 2 * at + 1, RegisterCall::Write(Some(at as i64)));
-    let long: Vec<_> = (0..50_000).map(many).collect();
+    let write = |index: u64| Operation::new(2 * index, 2 * index + 1, RegisterCall::Write(Some(index as i64)));
+    let long: Vec<_> = (0..50_000).map(write).collect();
     assert_eq!(check(&ZERO, &long, 20_000), HistoryVerdict::Undecided { states: 20_000 });
     assert_eq!(check(&ZERO, &long, BUDGET), HistoryVerdict::Legal);
 }
@@ -470,7 +470,7 @@ const OURS: &str = r#"{"format":"dynamo-sim history","version":1,"object":"sibli
 {"at_ns":25,"event":"return","op":3,"outcome":"ok","values":[2,3]}
 "#;
 
-/// A put that was tried twice made two versions. The client heard of the second; the first may stand beside it.
+/// A retried put created two versions. The second was acknowledged, and the first may be its sibling.
 #[test]
 fn both_versions_of_a_retried_put_may_be_read() {
     let history = read(OURS);
@@ -516,14 +516,14 @@ fn sessions_in_history_files_of_every_version_are_numbered_from_1_as_in_traces()
     for (text, shift) in stored {
         let history = read(text);
         let lines: Vec<&str> = text.lines().collect();
-        let of_clients: Vec<_> = history.operations.iter().filter(|one| one.client != "first value").collect();
-        assert!(of_clients.len() > 5 && history.notices.len() == shift, "{:?}", history.notices);
-        for recorded in of_clients {
+        let client_ops: Vec<_> = history.operations.iter().filter(|op| op.client != "first value").collect();
+        assert!(client_ops.len() > 5 && history.notices.len() == shift, "{:?}", history.notices);
+        for recorded in client_ops {
             let session: usize = recorded.client.strip_prefix("users/").unwrap().parse().unwrap();
             let line = lines[recorded.lines.0 as usize - 1];
             assert!(session > 0 && line.contains(&format!("\"users/{}\"", session - shift)), "{session}: {line}");
         }
-        let clients = |history: &History| history.operations.iter().map(|one| one.client.clone()).collect::<Vec<_>>();
+        let clients = |history: &History| history.operations.iter().map(|op| op.client.clone()).collect::<Vec<_>>();
         assert_eq!(clients(&read(&to_jsonl(&history))), clients(&history), "a conversion renumbers once");
     }
 }
@@ -586,12 +586,12 @@ fn a_value_that_only_a_failed_write_has_sent_is_no_initial_value() {
     let exchange = "1 :invoke :cas [3 7]\n1 :fail :cas [3 7] :mismatch\n0 :invoke :cas [7 8]\n0 :ok :cas [7 8]\n";
     for (text, line) in [(&*read, 2), (exchange, 1)] {
         let check = checked(text, None);
-        let said = check.text();
-        assert_eq!(check.status(), Status::Violated, "{said}");
-        assert_terms(&said, &[&format!("7 in line {line}"), "failed"]);
-        assert!(!said.contains("--initial"), "{said}");
+        let output = check.text();
+        assert_eq!(check.status(), Status::Violated, "{output}");
+        assert_terms(&output, &[&format!("7 in line {line}"), "failed"]);
+        assert!(!output.contains("--initial"), "{output}");
     }
-    // A write explains no read that ended before it began, and none of another key.
+    // A write explains neither a read that ended before it began nor a read of another key.
     let later = "0 :invoke :read nil\n0 :ok :read 7\n1 :invoke :write 7\n1 :fail :write 7\n";
     let other = "1 :invoke :write [a 7]\n1 :fail :write [a 7]\n0 :invoke :read [b nil]\n0 :ok :read [b 7]\n";
     for text in [later, other] {
@@ -616,9 +616,9 @@ fn a_stale_read_of_nil_is_a_violation_with_a_remark_that_knossos_accepts_it() {
 
 #[test]
 fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
-    let begun = crate::common::read("tests/data/input/jepsen-log-of-today.txt");
-    assert_eq!(read(&begun).operations[0].lines, (3, Some(4)));
-    let notices = read(&begun).notices;
+    let log = crate::common::read("tests/data/input/jepsen-log-of-today.txt");
+    assert_eq!(read(&log).operations[0].lines, (3, Some(4)));
+    let notices = read(&log).notices;
     assert_eq!(notices.len(), 1, "{notices:?}");
     assert_terms(&notices[0], &["lines", "skipped", "2"]);
 
@@ -631,7 +631,7 @@ fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
         "INFO  jepsen.util - ",
     ] {
         for (value, status) in [(1, Status::Passed), (2, Status::Violated)] {
-            // Jepsen's `:fail` did not happen, though the register held what it expected.
+            // Jepsen's `:fail` did not take effect, although the register held the expected value.
             let rows = format!(
                 "0\t:invoke\t:write\t[5 1]\n0\t:ok\t:write\t[5 1]\n:nemesis\t:info\t:start\t#object[\n\
                  0\t:invoke\t:cas\t[5 [1 2]]\n0\t:fail\t:cas\t[5 [1 2]]\n1\t:invoke\t:read\t[5 nil]\n1\t:ok\t:read\t[5 {value}]"

@@ -1,4 +1,4 @@
-//! Which writes the judge counts as lost, unreachable, shadowed or masked, and which failed or deleted ones as visible.
+//! Tests which writes count as lost, unreachable, shadowed or masked, and which failed or deleted ones as visible.
 
 use super::shadowed_writes::LOST_WRITES;
 use crate::common::{Folder, assert_one_with_terms, copy_of, folder, run_file};
@@ -64,21 +64,21 @@ fn failed_writes_that_took_effect_are_counted_beside_the_failures() {
 fn shadowed_share(folder: &Folder, options: &str) -> f64 {
     folder.ok(&format!("sweep skewed.json --seeds 1 --long {options} -o out --force"));
     let rows = folder.table("out/slices.csv");
-    let is_it = |row: &&_| {
+    let is_match = |row: &&_| {
         let row: &std::collections::BTreeMap<String, String> = row;
         (&*row["metric"], &*row["client"], &*row["window"]) == ("shadowed.fraction", "exact", "all")
     };
-    rows.iter().find(is_it).expect("it is stored")["value"].parse().unwrap()
+    rows.iter().find(is_match).expect("it is stored")["value"].parse().unwrap()
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_share_of_writes_dropped_by_clock_skew_does_not_depend_on_the_length_of_a_run() {
     let (folder, expected) = (copy_of(&["judge"]), 0.393_469);
-    // A write of `ahead` shadows two of `exact` on average, so the noise is that of its writes: 10 a second.
+    // A write of `ahead` shadows two of `exact` on average, so the sampling error is that of its 10 writes a second.
     for (seconds, error) in [(50, 0.022), (500, 0.006_3)] {
-        let share = shadowed_share(&folder, &format!("--set duration={seconds}s"));
-        assert!((share - expected).abs() < 3.0 * error, "{share} in {seconds} s");
+        let fraction = shadowed_share(&folder, &format!("--set duration={seconds}s"));
+        assert!((fraction - expected).abs() < 3.0 * error, "{fraction} in {seconds} s");
     }
     assert_eq!(shadowed_share(&folder, "--set duration=50s --set script=[]"), 0.0);
 }
@@ -87,18 +87,18 @@ fn the_share_of_writes_dropped_by_clock_skew_does_not_depend_on_the_length_of_a_
 #[ignore = "slow"]
 fn writes_that_a_skew_has_dropped_are_reported_after_later_puts_have_replaced_them() {
     let (folder, options) = (copy_of(&["judge"]), "--set duration=60s --set script.skew.for=20s");
-    let screen = folder.exits(&format!("run skewed.json {options} -o out"), 0, &["shadowed"]);
-    assert!(!screen.contains(LOST_WRITES), "{screen}");
+    let output = folder.exits(&format!("run skewed.json {options} -o out"), 0, &["shadowed"]);
+    assert!(!output.contains(LOST_WRITES), "{output}");
     assert_eq!(folder.json("out/summary.json")["metrics"]["lost.writes"], 0);
     let expect = r#"--set expect=[{"property":"no_lost_acknowledged_writes"}]"#;
     folder.exits(&format!("run skewed.json {options} {expect}"), 1, &["lower timestamp"]);
-    let screen = folder.exits(&format!("sweep skewed.json {options} --seeds 2 -o sweep"), 0, &["hadowed writes"]);
-    assert!(!screen.contains(LOST_WRITES), "{screen}");
-    let screen = folder.exits(&format!("check skewed.json {options} --seeds 2"), 0, &["shadowed writes in 2 of 2"]);
-    assert!(!screen.contains(LOST_WRITES), "{screen}");
+    let output = folder.exits(&format!("sweep skewed.json {options} --seeds 2 -o sweep"), 0, &["hadowed writes"]);
+    assert!(!output.contains(LOST_WRITES), "{output}");
+    let output = folder.exits(&format!("check skewed.json {options} --seeds 2"), 0, &["shadowed writes in 2 of 2"]);
+    assert!(!output.contains(LOST_WRITES), "{output}");
 }
 
-/// Ann's clock is ahead. Bob's first two puts lose to hers. His third replaces both of the key `a`, and none of `b`.
+/// Ann's clock is ahead, so Bob's first three writes lose to hers. His last replaces those to `a`, but not that to `b`.
 const TWO_CLOCKS: &str = r#"{ "version": 1, "cluster": { "nodes": 3, "versioning": { "last_write_wins": { "clock": "client" } } },
   "script": [ { "at": "0s", "skew": { "nodes": "client:ann", "by": "5s" } },
     { "at": "1s", "client": "ann", "put": { "key": "a", "value": "1" } }, { "at": "1s", "client": "ann", "put": { "key": "b", "value": "1" } },
@@ -135,7 +135,7 @@ fn a_write_lost_in_a_wipe_is_reported_even_after_a_later_put_has_replaced_it() {
     folder.ok(r#"run s.json --set script.wipe.wipe.nodes=["n1","n2"]"#);
 }
 
-/// A scenario of three nodes under last write wins by the clocks of clients, with these further fields.
+/// Writes a three-node scenario that uses last write wins with client clocks, and has the extra `fields`.
 fn with_client_clocks(fields: &str) -> Folder {
     let cluster = r#"{ "nodes": 3, "versioning": { "last_write_wins": { "clock": "client" } } }"#;
     folder(&[("s.json", &format!(r#"{{ "version": 1, "cluster": {cluster}, {fields} }}"#))])
@@ -170,14 +170,14 @@ fn a_stale_read_is_not_a_resurrected_delete_if_a_put_has_replaced_the_tombstone(
     assert_eq!((&metrics["stale.reads"], &metrics["resurrected.items"]), (&1.into(), &0.into()));
 }
 
-/// Bob's put loses to the timestamp of Ann's, and he hears of its success only after all disks are gone.
+/// Bob's put loses to the timestamp of Ann's. With the longer delay, it is acknowledged only after all disks are wiped.
 #[test]
 fn a_write_that_has_hidden_a_later_one_is_lost_with_the_disks() {
-    for heard_after in ["1ms", "500ms"] {
+    for ack_delay in ["1ms", "500ms"] {
         let folder = with_client_clocks(&format!(
             r#""expect": ["losses_are_explained"], "script": [{{ "at": "0s", "skew": {{ "nodes": "client:ann", "by": "2s" }} }},
             {{ "at": "1s", "client": "ann", "put": {{ "key": "a", "value": "1" }} }},
-            {{ "at": "2s", "client": "bob", "put": {{ "key": "a", "value": "2", "legs": {{ "client_response": "{heard_after}" }} }} }},
+            {{ "at": "2s", "client": "bob", "put": {{ "key": "a", "value": "2", "legs": {{ "client_response": "{ack_delay}" }} }} }},
             {{ "at": "2.1s", "wipe": {{ "nodes": "all" }} }}]"#
         ));
         folder.ok("run s.json -o out");

@@ -1,4 +1,4 @@
-//! The judge, the auditor and the checkers of histories reach the right verdicts.
+//! Tests the verdicts of the online checker, the auditor and the history checkers.
 
 mod bounded_memory;
 mod consistency_metrics;

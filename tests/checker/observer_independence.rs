@@ -1,4 +1,4 @@
-//! Verdicts do not depend on other observers or on batches, and agree with an observer that keeps the full history.
+//! Tests that verdicts do not depend on other observers or on batching, and match a full-history oracle.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::version::{Scheme, Version};
 use dynamo_sim::workload::OpKind;
 
-/// Asks for most kinds of observations, and ignores them.
+/// Subscribes to most kinds of observations, and ignores them.
 struct Ears;
 
 impl Observer for Ears {
@@ -52,43 +52,42 @@ fn the_online_checker_neither_changes_the_run_nor_depends_on_other_observers() {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let alone = cluster::run(&config, &mut []);
         let mut judge = Judge::new(&config, wants);
-        let judged = cluster::run(&config, &mut [&mut judge]);
-        let (mut other, mut recorder, mut ears) =
+        let with_checker = cluster::run(&config, &mut [&mut judge]);
+        let (mut other, mut recorder, mut noop) =
             (Judge::new(&config, wants).unbatched(), Recorder::new(&config), Ears);
-        let crowd = cluster::run(&config, &mut [&mut ears, &mut other, &mut recorder]);
-        assert_eq!((alone.digest, alone.digest), (judged.digest, crowd.digest), "seed {seed}");
-        let ((found, numbers), (found_too, numbers_too)) = (judge.finish(), other.finish());
-        assert_eq!(found, found_too, "seed {seed}");
-        assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "seed {seed}");
-        assert_eq!(numbers.lost[dynamo_sim::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
-        violated += Property::ALL.iter().filter(|property| found.of(**property).is_some()).count();
+        let with_all = cluster::run(&config, &mut [&mut noop, &mut other, &mut recorder]);
+        assert_eq!((alone.digest, alone.digest), (with_checker.digest, with_all.digest), "seed {seed}");
+        let ((violations, metrics), (other_violations, other_metrics)) = (judge.finish(), other.finish());
+        assert_eq!(violations, other_violations, "seed {seed}");
+        assert_eq!(format!("{metrics:?}"), format!("{other_metrics:?}"), "seed {seed}");
+        assert_eq!(metrics.lost[dynamo_sim::measure::metrics::LossCause::Unexplained as usize], 0, "seed {seed}");
+        violated += Property::ALL.iter().filter(|property| violations.of(**property).is_some()).count();
     }
     assert!(violated > 30, "crashes that lose disks break something: {violated}");
 }
 
-/// Keeps every version of a run, and counts from all of them which acknowledged writes are lost in the end: a second
-/// opinion that forgets nothing.
+/// An independent oracle that keeps every version of a run, and counts the acknowledged writes lost at the end.
 #[derive(Default)]
 struct Historian {
     last_write_wins: bool,
     /// Every version: its key, its operation, and the operations whose writes it had seen.
     versions: Vec<(KeyId, Version, OpId, BTreeSet<OpId>)>,
-    /// Blind writes, and what was done to their keys when they began.
+    /// For each blind write, the entry of `done` for its key when it began.
     blind: BTreeMap<OpId, BTreeSet<OpId>>,
     acked: BTreeMap<KeyId, BTreeSet<OpId>>,
     /// The acknowledged writes of each key, and the writes that they had seen.
     done: BTreeMap<KeyId, BTreeSet<OpId>>,
     /// All writes, in the order in which they began.
     begun: Vec<OpId>,
-    /// How many had begun when a write was acknowledged or first read, and when its tombstone was last discarded.
+    /// Length of `started` when a write was acknowledged or first read, and when its tombstone was last discarded.
     settled: BTreeMap<OpId, usize>,
     discarded: BTreeMap<(KeyId, OpId), usize>,
-    /// The write whose version an update had read.
+    /// For each update, the write whose version it read.
     read_by: BTreeMap<OpId, OpId>,
     /// The tombstones that nodes hold.
     tombstones: BTreeMap<(NodeId, KeyId), OpId>,
     lost: u64,
-    /// The lost deletes in whose place a key may have had another tombstone, and those of a key that ends with one.
+    /// Counts of lost deletes that another tombstone may have made redundant, and of those whose key ends with one.
     redundant: [u64; 2],
     overwritten: u64,
 }
@@ -99,7 +98,7 @@ impl Historian {
         Historian { last_write_wins, ..Historian::default() }
     }
 
-    /// The operations whose writes these versions are or had seen.
+    /// Returns the operations that wrote these versions, and those that they had seen.
     fn seen_by<'a>(&self, versions: impl Iterator<Item = &'a Version>) -> BTreeSet<OpId> {
         let mut seen = BTreeSet::new();
         for version in versions {
@@ -112,8 +111,8 @@ impl Historian {
         seen
     }
 
-    /// Under last write wins: the writes that a version of a write stands for. `unsettled` counts for one that was neither
-    /// acknowledged nor read.
+    /// Returns the writes that a version of `op` accounts for under last write wins. `unsettled` replaces the entry in
+    /// `settled_at` for a write that was neither acknowledged nor read.
     fn stands_for(&self, op: OpId, unsettled: usize) -> BTreeSet<OpId> {
         if self.blind.contains_key(&op) {
             return self.begun[..self.settled.get(&op).copied().unwrap_or(unsettled)].iter().copied().collect();
@@ -124,23 +123,29 @@ impl Historian {
 
     fn count_losses(&mut self, nodes: Inspector<'_>) {
         for (key, acked) in &self.acked {
-            let left = || nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
-            let mut there = self.seen_by(left());
+            let remaining =
+                || nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
+            let mut covered = self.seen_by(remaining());
             if self.last_write_wins {
-                let held = left().map(|version| (operation_of(version.write()), self.begun.len()));
-                let discarded = self.discarded.iter().filter(|((of, _), _)| of == key).map(|((_, op), at)| (*op, *at));
+                let held = remaining().map(|version| (operation_of(version.write()), self.begun.len()));
+                let discarded = self
+                    .discarded
+                    .iter()
+                    .filter(|((discarded_key, _), _)| discarded_key == key)
+                    .map(|((_, op), started)| (*op, *started));
                 let tombstones = self.versions.iter().filter(|(_, _, op, _)| self.discarded.contains_key(&(*key, *op)));
-                let mut seen = std::mem::take(&mut there);
+                let mut seen = std::mem::take(&mut covered);
                 seen.extend(self.seen_by(tombstones.map(|(_, version, ..)| version)));
-                there.extend(held.chain(discarded).flat_map(|(op, unsettled)| self.stands_for(op, unsettled)));
-                self.overwritten += acked.intersection(&there).filter(|op| !seen.contains(op)).count() as u64;
+                covered.extend(held.chain(discarded).flat_map(|(op, unsettled)| self.stands_for(op, unsettled)));
+                self.overwritten += acked.intersection(&covered).filter(|op| !seen.contains(op)).count() as u64;
             }
-            self.lost += acked.difference(&there).count() as u64;
-            let is_delete =
-                |op: &&OpId| self.versions.iter().any(|(_, version, own, _)| own == *op && version.is_tombstone());
-            let deletes = acked.difference(&there).filter(is_delete).count() as u64;
+            self.lost += acked.difference(&covered).count() as u64;
+            let is_delete = |op: &&OpId| {
+                self.versions.iter().any(|(_, version, writer, _)| writer == *op && version.is_tombstone())
+            };
+            let deletes = acked.difference(&covered).filter(is_delete).count() as u64;
             self.redundant[0] += deletes;
-            self.redundant[1] += if left().map(Version::is_tombstone).min() == Some(true) { deletes } else { 0 };
+            self.redundant[1] += if remaining().map(Version::is_tombstone).min() == Some(true) { deletes } else { 0 };
         }
     }
 }
@@ -203,8 +208,8 @@ const SHARED_KEYS: &str = r#"{ "version": 1, "duration": "60s", "settle": "40s",
     "mix": { "get": 0.4, "update": 0.3, "put": 0.3 } } ],
   "chaos": {} }"#;
 
-/// Judges runs alone, and without batches beside somebody who keeps every version. Returns how many writes were lost, and
-/// how many overwritten.
+/// Asserts that the batched checker, the unbatched checker and `FullHistoryOracle` agree for each seed. Returns the
+/// numbers of lost and of overwritten writes.
 pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInclusive<u64>) -> (u64, u64) {
     let changes: Vec<(String, String)> =
         set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
@@ -213,18 +218,18 @@ pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInc
     for seed in seeds {
         let config = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("it makes a run").config;
         let judge = || Judge::new(&config, Wants::default());
-        let (mut alone, mut beside, mut historian) = (judge(), judge().unbatched(), Historian::of(&config));
-        cluster::run(&config, &mut [&mut alone]);
-        cluster::run(&config, &mut [&mut historian, &mut beside]);
-        let ((found, numbers), (found_too, numbers_too)) = (alone.finish(), beside.finish());
-        assert_eq!(found, found_too, "{set:?}, seed {seed}");
-        assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "{set:?}, seed {seed}");
-        let [least, most] = historian.redundant.map(|deletes| historian.lost - deletes);
-        assert!((least..=most).contains(&numbers.lost.iter().sum()), "{set:?}, seed {seed}: {:?}", numbers.lost);
-        assert_eq!(numbers.overwritten, historian.overwritten, "{set:?}, seed {seed}");
-        assert_eq!(found.of(Property::LossesAreExplained), None, "{set:?}, seed {seed}");
-        lost += historian.lost;
-        overwritten += historian.overwritten;
+        let (mut batched, mut unbatched, mut oracle) = (judge(), judge().unbatched(), Historian::of(&config));
+        cluster::run(&config, &mut [&mut batched]);
+        cluster::run(&config, &mut [&mut oracle, &mut unbatched]);
+        let ((violations, metrics), (other_violations, other_metrics)) = (batched.finish(), unbatched.finish());
+        assert_eq!(violations, other_violations, "{set:?}, seed {seed}");
+        assert_eq!(format!("{metrics:?}"), format!("{other_metrics:?}"), "{set:?}, seed {seed}");
+        let [least, most] = oracle.redundant.map(|deletes| oracle.lost - deletes);
+        assert!((least..=most).contains(&metrics.lost.iter().sum()), "{set:?}, seed {seed}: {:?}", metrics.lost);
+        assert_eq!(metrics.overwritten, oracle.overwritten, "{set:?}, seed {seed}");
+        assert_eq!(violations.of(Property::LossesAreExplained), None, "{set:?}, seed {seed}");
+        lost += oracle.lost;
+        overwritten += oracle.overwritten;
     }
     (lost, overwritten)
 }

@@ -1,4 +1,4 @@
-//! Last write wins: which writes the judge counts as overwritten, and which as lost.
+//! Tests which writes count as overwritten and which as lost under last write wins.
 
 use dynamo_sim::check::assumptions::Threat;
 
@@ -7,8 +7,8 @@ use crate::common::{
     Invocation, assert_one_with_terms, run_file, run_text, scenario_text, summary_notices_of_kind, three_owners,
 };
 
-fn lost_and_overwritten(answer: &Invocation) -> [f64; 2] {
-    ["lost.writes", "overwritten.writes"].map(|metric| answer.metric(metric))
+fn lost_and_overwritten(run: &Invocation) -> [f64; 2] {
+    ["lost.writes", "overwritten.writes"].map(|metric| run.metric(metric))
 }
 
 /// At ONE ann's put is acknowledged before bob's begins; at ALL they overlap.
@@ -54,10 +54,10 @@ fn an_update_supersedes_only_the_write_it_read_and_those_that_write_overwrote() 
             r#"{{ "at": "{at}", "client": "{client}", "update": {{ "key": "K", "add": "{client}", "via": "C" }} }}"#
         )
     };
-    let one = format!("{OVERLAPPING}, {}", update("100ms", "cat"));
-    assert_eq!(lost_and_overwritten(&run_text(&three_owners(&one), &[])), [0.0, 1.0]);
-    let two = format!("{one}, {}", update("101ms", "dan"));
-    assert_eq!(lost_and_overwritten(&run_text(&three_owners(&two), &[])), [1.0, 1.0]);
+    let one_update = format!("{OVERLAPPING}, {}", update("100ms", "cat"));
+    assert_eq!(lost_and_overwritten(&run_text(&three_owners(&one_update), &[])), [0.0, 1.0]);
+    let two_updates = format!("{one_update}, {}", update("101ms", "dan"));
+    assert_eq!(lost_and_overwritten(&run_text(&three_owners(&two_updates), &[])), [1.0, 1.0]);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn no_lost_writes_is_guaranteed_only_without_updates_skew_ties_lamport_clocks_an
     }
 }
 
-/// Histories of two keys that are long enough for the judge to forget, against the definition applied to all of them.
+/// The two-key histories are long enough for the checker to discard state, while the oracle keeps all of it.
 #[test]
 #[ignore = "slow"]
 fn lost_and_overwritten_counts_match_those_from_the_full_history() {

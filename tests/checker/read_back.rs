@@ -30,13 +30,13 @@ fn key_names() -> Vec<String> {
 fn random_fault(dice: &mut Dice, may_stop_nodes: bool) -> Json {
     let first = dice.between(0, 5);
     let nodes: Vec<_> = (0..6).map(|offset| format!("n{}", (first + offset) % 6 + 1)).collect();
-    let (hit, others) = nodes.split_at(dice.between(2, 3) as usize);
+    let (affected, others) = nodes.split_at(dice.between(2, 3) as usize);
     let faults = [
-        json!({ "cut": { "between": [hit, others] } }),
-        json!({ "cut": { "between": [hit, others] } }),
-        json!({ "crash": { "nodes": hit } }),
-        json!({ "pause": { "nodes": hit } }),
-        json!({ "crash": { "nodes": hit[0], "disk": "lost" } }),
+        json!({ "cut": { "between": [affected, others] } }),
+        json!({ "cut": { "between": [affected, others] } }),
+        json!({ "crash": { "nodes": affected } }),
+        json!({ "pause": { "nodes": affected } }),
+        json!({ "crash": { "nodes": affected[0], "disk": "lost" } }),
     ];
     let mut step = dice.pick(if may_stop_nodes { &faults[..] } else { &faults[..1] });
     step["at"] = json!(format!("{}ms", dice.between(500, 2_500)));
@@ -132,7 +132,7 @@ impl ClientLog {
             if covered.insert(id) {
                 pending.extend(&write.parents);
             }
-            // With timestamps, a plain put also succeeds all writes that began before it was acknowledged or read.
+            // With timestamps, a plain put also supersedes all writes that began before it was acknowledged or read.
             if scheme == Scheme::LastWriteWins && !write.is_update {
                 let until = overwritten_until.entry(write.key).or_insert(SimTime::ZERO);
                 let observed_at = write.acknowledged_at.into_iter().chain(self.first_read_at.get(id).copied()).min();

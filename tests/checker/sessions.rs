@@ -1,4 +1,4 @@
-//! Session guarantees: read your writes, monotonic reads and monotonic writes.
+//! Tests the checks of session guarantees: read your writes, monotonic reads and monotonic writes.
 
 use crate::common::{copy_of, folder_with_scenario, run_file};
 
@@ -19,8 +19,9 @@ fn overlapping_operations_of_one_session_violate_no_guaranteed_property() {
         let set = [clients, network, versioning, "script=null", "duration=1s", "cluster.read_repair.mode=blocking"];
         let open = run_file("judge/overlapping-writes-of-a-session", &set);
         open.must_exit(0);
-        let all = open.summary["properties"].as_array().expect("a list");
-        let is_asserted = all.iter().any(|one| one["name"] == "monotonic_writes" && one["asserted"] == true);
+        let properties = open.summary["properties"].as_array().expect("a list");
+        let is_asserted =
+            properties.iter().any(|property| property["name"] == "monotonic_writes" && property["asserted"] == true);
         assert_eq!(is_asserted, versioning.ends_with("dotted"));
     }
 }

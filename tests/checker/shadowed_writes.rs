@@ -1,19 +1,21 @@
-//! Which writes count as shadowed or masked, and what screens say of them.
+//! Tests which writes count as shadowed or masked, and how the output reports them.
 
 use crate::common::{copy_of, run_text, scenario_text, three_owners};
 
-/// A screen mentions this harm in the plural when it reports that there was none.
+/// The output uses this plural only to report that no writes were lost.
 pub(super) const LOST_WRITES: &str = "lost writes";
 
-/// Runs operations on K, 100 ms apart. Those through A get timestamps from a clock that is a minute ahead.
+/// Runs operations on K, 100 ms apart, and returns the harm metrics. A's clock is a minute ahead.
 fn harms_of(operations: &[&str]) -> [f64; 5] {
-    let step = |(at, text): (usize, &&str)| {
+    let step = |(index, text): (usize, &&str)| {
         let action = match text.split_once(' ').unwrap() {
             ("wipe", nodes) => format!(r#""wipe": "{nodes}""#),
-            ("put", via) => format!(r#""client": "c{at}", "put": {{ "key": "K", "value": "x{at}", "via": "{via}" }}"#),
-            (kind, via) => format!(r#""client": "c{at}", "{kind}": {{ "key": "K", "via": "{via}" }}"#),
+            ("put", via) => {
+                format!(r#""client": "c{index}", "put": {{ "key": "K", "value": "x{index}", "via": "{via}" }}"#)
+            }
+            (kind, via) => format!(r#""client": "c{index}", "{kind}": {{ "key": "K", "via": "{via}" }}"#),
         };
-        format!(r#", {{ "at": "{}ms", {action} }}"#, 100 * at + 100)
+        format!(r#", {{ "at": "{}ms", {action} }}"#, 100 * index + 100)
     };
     let steps = String::from_iter(operations.iter().enumerate().map(step));
     let run =
@@ -43,12 +45,12 @@ fn a_rival_that_no_node_holds_shadows_nothing() {
 #[test]
 fn a_failed_write_that_was_stored_shadows_later_ones() {
     let file = scenario_text("verdicts/failed-ahead");
-    let with =
+    let shadowed_with =
         |legs: &str| run_text(&file.replace(r#""client_response": "lost""#, legs), &[]).metric("shadowed.writes");
-    assert_eq!(with(r#""client_response": "lost""#), 1.0);
+    assert_eq!(shadowed_with(r#""client_response": "lost""#), 1.0);
 
-    assert_eq!(with(r#""client_request": "1s""#), 1.0, "it is stored after its client gave up");
-    assert_eq!(with(r#""client_request": "2950ms""#), 0.0, "it is stored after the other write");
+    assert_eq!(shadowed_with(r#""client_request": "1s""#), 1.0, "it is stored after its client gave up");
+    assert_eq!(shadowed_with(r#""client_request": "2950ms""#), 0.0, "it is stored after the other write");
 }
 
 #[test]
@@ -56,7 +58,7 @@ fn masked_writes_come_with_their_keys_and_qualify_a_bound_on_lost_writes() {
     let (folder, bound) = (copy_of(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
     folder.exits("run masked-history.json -o plain", 0, &["901 masked writes of 1 key"]);
     for command in ["run", "sweep --seeds 1", "check --seeds 1"] {
-        let top = crate::common::one_line(&folder.ok(&format!("{command} {bound}")));
-        assert!(top.contains("omits 901 lost writes") && top.contains("no_lost_acknowledged_writes"), "{top}");
+        let output = crate::common::one_line(&folder.ok(&format!("{command} {bound}")));
+        assert!(output.contains("omits 901 lost writes") && output.contains("no_lost_acknowledged_writes"), "{output}");
     }
 }

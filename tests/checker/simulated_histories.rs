@@ -1,4 +1,4 @@
-//! The histories of simulated runs record what happened, and the online judge agrees with the offline checker on them.
+//! Tests that simulated runs record accurate histories, and that the online and offline checkers agree on them.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use dynamo_sim::workload::OpKind;
 
 use crate::common::{config, config_of, load_source};
 
-/// Four sessions on three keys, with messages lost and tried again, and a node that goes away.
+/// Four sessions on three keys, with message loss, retries and a crash.
 const LOAD: &str = r#"{
   "version": 1, "duration": "4s", "cluster": { "nodes": 5, "versioning": "dotted" },
   "network": { "within_region": { "exponential": { "mean": "3ms" } }, "loss": 0.02 },
@@ -30,7 +30,7 @@ const LOAD: &str = r#"{
   "script": [ { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ]
 }"#;
 
-/// The judge that listens.
+/// Feeds the operations of a run to the online linearizability checker.
 struct Listener {
     judge: KeyHistories<MultiValueRegister>,
     numbers: BTreeMap<(u64, Dot, u64), u64>,
@@ -87,18 +87,18 @@ impl Observer for Listener {
     }
 }
 
-/// The history of a run, and by key whether the judge that listened found it linearizable.
+/// Returns the history of a run and, for each key, whether the online checker found it linearizable.
 fn simulate(scenario: &str, set: &[(&str, &str)], seed: u64) -> (History, Vec<Option<bool>>) {
     let config = config(scenario, set, seed);
     let limits = Limits { part: 16, ..Limits::default() };
-    let mut listener =
+    let mut checker =
         Listener { judge: KeyHistories::new(MultiValueRegister::default(), limits), numbers: BTreeMap::new() };
     let mut log = HistoryLog::new(&config, Vec::new());
-    let watched = cluster::run(&config, &mut [&mut listener, &mut log]);
-    assert_eq!(watched.digest, cluster::run(&config, &mut []).digest, "who listens changes nothing");
+    let observed = cluster::run(&config, &mut [&mut checker, &mut log]);
+    assert_eq!(observed.digest, cluster::run(&config, &mut []).digest, "who listens changes nothing");
     let text = String::from_utf8(log.finish().expect("memory can be written")).expect("it is text");
     let history = parse(&text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
-    let verdicts = listener.judge.finish().into_iter().map(|(_, verdict)| match verdict {
+    let verdicts = checker.judge.finish().into_iter().map(|(_, verdict)| match verdict {
         KeyVerdict::Legal => Some(true),
         KeyVerdict::Illegal { .. } => Some(false),
         KeyVerdict::Undecided => None,
@@ -123,28 +123,28 @@ fn the_online_judge_agrees_with_the_offline_history_checker() {
     let (mut legal, mut illegal, mut undecided) = (0, 0, 0);
     for seed in 1..=12 {
         let set = if seed % 2 == 0 { &STRICT } else { &WEAK };
-        let (history, mut heard) = simulate(LOAD, set, seed);
+        let (history, mut online) = simulate(LOAD, set, seed);
         assert_eq!(history.object, Object::Siblings);
         assert!(history.operations.len() > 100 && history.operations.iter().any(|o| o.operation.returned.is_none()));
-        let mut read = verdicts(&history);
-        assert_eq!(verdicts(&parse(&to_edn(&history), None).expect("it is EDN")), read, "EDN keeps the verdict");
-        // Keys come in the order of their names here and of their numbers there.
-        let late = heard.iter().filter(|verdict| verdict.is_none()).count();
-        undecided += late;
-        if late == 0 {
-            let mut heard: Vec<bool> = heard.drain(..).flatten().collect();
-            heard.sort_unstable();
-            read.sort_unstable();
-            assert_eq!(heard, read, "seed {seed}");
+        let mut offline = verdicts(&history);
+        assert_eq!(verdicts(&parse(&to_edn(&history), None).expect("it is EDN")), offline, "EDN keeps the verdict");
+        // The offline checker orders keys by name, and the online checker by ID.
+        let undecided_keys = online.iter().filter(|verdict| verdict.is_none()).count();
+        undecided += undecided_keys;
+        if undecided_keys == 0 {
+            let mut online: Vec<bool> = online.drain(..).flatten().collect();
+            online.sort_unstable();
+            offline.sort_unstable();
+            assert_eq!(online, offline, "seed {seed}");
         }
-        legal += read.iter().filter(|legal| **legal).count();
-        illegal += read.iter().filter(|legal| !**legal).count();
+        legal += offline.iter().filter(|legal| **legal).count();
+        illegal += offline.iter().filter(|legal| !**legal).count();
     }
     assert!(legal > 0 && illegal > 0, "both verdicts occur: {legal} legal, {illegal} illegal");
     assert!(undecided < 6, "{undecided} keys undecided");
 }
 
-/// P3: a cluster without quorums that overlap is not linearizable, and some seed shows it.
+/// A cluster whose quorums do not overlap is not linearizable, and some seed shows it.
 #[test]
 fn r_1_and_w_1_are_found_not_to_be_linearizable() {
     let found = (1..=20).find(|&seed| !verdicts(&simulate(LOAD, &WEAK, seed).0).iter().all(|legal| *legal));
@@ -163,7 +163,7 @@ fn a_last_write_wins_history_is_checked_as_a_single_value_register() {
     }
 }
 
-/// The clients of a trace do one thing after another, and write what follows from what they know.
+/// Each client of a trace runs its operations sequentially, and its writes supersede the versions that it knows.
 #[test]
 fn a_client_of_a_replayed_trace_runs_its_operations_one_at_a_time() {
     let text = r#"{ "version": 1, "duration": "2s", "cluster": { "nodes": 3, "versioning": "dotted" },
@@ -177,8 +177,8 @@ fn a_client_of_a_replayed_trace_runs_its_operations_one_at_a_time() {
     cluster::run(&config, &mut [&mut log]);
     let text = String::from_utf8(log.finish().expect("memory")).expect("a history is text");
     let history = parse(&text, None).unwrap_or_else(|problems| panic!("{}", problems.text("history")));
-    let of = |client: &str| history.operations.iter().filter(|one| one.client == client).collect::<Vec<_>>();
-    let (ann, bob) = (of("users/1"), of("users/2"));
+    let operations_by = |client: &str| history.operations.iter().filter(|op| op.client == client).collect::<Vec<_>>();
+    let (ann, bob) = (operations_by("users/1"), operations_by("users/2"));
     assert_eq!((ann.len(), bob.len()), (3, 1));
     assert!(ann[0].operation.returned < Some(ann[1].operation.invoked), "{ann:?}");
     assert!(Some(bob[0].operation.invoked) < ann[0].operation.returned, "others do not wait for her");

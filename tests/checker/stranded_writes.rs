@@ -1,4 +1,4 @@
-//! A write that only non-owners hold is lost, unless an enabled mechanism will deliver it.
+//! Tests that a write held only by non-owners counts as lost, unless an enabled mechanism will deliver it.
 
 use serde_json::{Value as Json, json};
 
@@ -16,7 +16,7 @@ fn is_guaranteed(run: &Invocation) -> bool {
     let summary = run.summary();
     let mut guarantees = summary["guarantees"].as_array().unwrap().iter();
     let guarantee = guarantees.find(|guarantee| guarantee["property"] == "no_lost_acknowledged_writes").unwrap();
-    // A guarantee that only the run itself has withdrawn was wrong.
+    // A guarantee that was withdrawn only because of the run was still wrongly claimed.
     guarantee["reasons"].as_array().into_iter().flatten().all(|reason| reason["origin"] == "runs")
 }
 

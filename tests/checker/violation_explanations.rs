@@ -1,4 +1,4 @@
-//! A violation says how it came about, and becomes a regression test.
+//! Tests that `check` and `trace` explain the cause of a violation, and that `shrink` turns it into a regression test.
 
 use crate::commands::check::exit_status::{said, with};
 use crate::common::{assert_one_with_terms, assert_terms, folder};
@@ -64,31 +64,31 @@ fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() 
 #[test]
 #[ignore = "slow"]
 fn a_shrunk_test_fails_with_the_sloppy_quorum_that_it_names_and_passes_with_a_strict_one() {
-    let place = with("sessions.json");
+    let dir = with("sessions.json");
     let shrink = "shrink sessions.json --set cluster.replication.quorum=sloppy --seed 3 --test -o test.json";
-    assert_eq!(said(&place, shrink).0, 0);
-    assert_eq!(said(&place, "run test.json -o before").0, 1);
-    place.write("test.json", place.read("test.json").replace(r#""quorum": "sloppy""#, r#""quorum": "strict""#));
-    assert_eq!(said(&place, "run test.json -o after").0, 0);
+    assert_eq!(said(&dir, shrink).0, 0);
+    assert_eq!(said(&dir, "run test.json -o before").0, 1);
+    dir.write("test.json", dir.read("test.json").replace(r#""quorum": "sloppy""#, r#""quorum": "strict""#));
+    assert_eq!(said(&dir, "run test.json -o after").0, 0);
 }
 
 #[test]
 fn a_lost_update_shrinks_to_two_updates() {
-    let place = with("lost-update.json");
-    let (code, text) = said(&place, "shrink lost-update.json --chaos --seed 1 -o small.json");
-    let small = place.read("small.json");
+    let dir = with("lost-update.json");
+    let (code, text) = said(&dir, "shrink lost-update.json --chaos --seed 1 -o small.json");
+    let small = dir.read("small.json");
     assert!(code == 0 && text.contains("its diagram is"), "{text}");
     assert_eq!([r#""update""#, r#""client""#].map(|word| small.matches(word).count()), [2, 2], "{small}");
 }
 
 #[test]
 fn shrinking_stored_results_takes_the_seed_that_has_failed() {
-    let place = with("sessions.json");
+    let dir = with("sessions.json");
     let sloppy = "sessions.json --set cluster.replication.quorum=sloppy";
-    let fails = |seed: &u32| said(&place, &format!("run {sloppy} --seed {seed} -o {seed}")).0 == 1;
+    let fails = |seed: &u32| said(&dir, &format!("run {sloppy} --seed {seed} -o {seed}")).0 == 1;
     let first = (1..=3).find(fails).filter(|seed| *seed > 1).expect("seed 1 passes, and a later one fails");
-    assert_eq!(said(&place, &format!("sweep {sloppy} --seeds 1..{first} -o all")).0, 1);
-    let (code, text) = said(&place, "shrink all/ --budget 20");
+    assert_eq!(said(&dir, &format!("sweep {sloppy} --seeds 1..{first} -o all")).0, 1);
+    let (code, text) = said(&dir, "shrink all/ --budget 20");
     assert!(code == 0 && text.contains(&format!("-{first}-read_your_writes.json")), "{text}");
 }
 
@@ -109,7 +109,7 @@ fn a_put_that_is_coordinated_twice_explains_why_its_value_returns() {
     assert_terms(&text, &["coordinated twice"]);
 }
 
-/// n1 stamps a put with 2.1 s. Its clock is right again at 1 s, but it stamps Ann's next put with no less.
+/// n1 stamps a put with 2.1 s. Its clock is correct again at 1 s, but its timestamp for Ann's next put cannot be lower.
 #[test]
 fn a_skew_that_has_ended_is_named_as_the_cause_of_a_timestamp() {
     let scenario = r#"{ "version": 2, "expect": ["read_your_writes"],
@@ -129,8 +129,8 @@ fn two_writes_of_one_session_have_different_names() {
     let scenario = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 3, "versioning": "vector_clock" },
         "network": { "client": "20ms" }, "clients": [ { "count": 1, "rate": "100/s", "keys": 1, "mix": { "update": 1 } } ],
         "expect": [ "no_lost_acknowledged_writes" ] }"#;
-    let said = crate::common::folder(&[("s.json", scenario)]).exits("check s.json --as-is --seeds 1", 1, &[]);
-    let (_, rest) = said.split_once("replica keeps ").expect(&said);
-    let (kept, dropped) = rest.split_once(", and drops ").expect(&said);
-    assert!(!dropped.starts_with(kept), "{said}");
+    let output = crate::common::folder(&[("s.json", scenario)]).exits("check s.json --as-is --seeds 1", 1, &[]);
+    let (_, rest) = output.split_once("replica keeps ").expect(&output);
+    let (kept, dropped) = rest.split_once(", and drops ").expect(&output);
+    assert!(!dropped.starts_with(kept), "{output}");
 }

@@ -1,8 +1,8 @@
-//! Small scenarios at the limits of the conditions under which a property is guaranteed.
+//! Tests edge cases of the preconditions under which a property is guaranteed.
 
 use crate::common::{copy_of, folder};
 
-/// How `choose` marks a bound that the configuration guarantees.
+/// The text with which `choose` marks a bound that the configuration guarantees.
 pub(super) const BY_GUARANTEE: &str = "by a guarantee";
 
 #[test]
@@ -10,26 +10,26 @@ fn a_write_that_can_time_out_can_be_lost_under_vector_clocks() {
     let choose =
         "choose never-lost.json --require lost.writes=0 --set cluster.replication.n=3 --set duration=1s --budget 5";
     for (versioning, is_guaranteed) in [("vector_clock", false), ("dotted", true)] {
-        let said = crate::common::printed(
+        let output = crate::common::printed(
             &copy_of(&["guarantees"]).run(&format!("{choose} --set cluster.versioning={versioning}")),
         );
-        assert_eq!(crate::common::one_line(&said).contains(BY_GUARANTEE), is_guaranteed, "{said}");
+        assert_eq!(crate::common::one_line(&output).contains(BY_GUARANTEE), is_guaranteed, "{output}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn linearizability_is_asserted_only_in_runs_without_a_late_write() {
-    let place = copy_of(&["guarantees"]);
+    let dir = copy_of(&["guarantees"]);
     for command in ["check one-writer.json --as-is --seeds 6", "sweep one-writer.json --seeds 6"] {
-        place.ok(command);
-        place.exits(&format!("{command} --set expect.0.property=linearizable"), 1, &["cannot be linearized"]);
+        dir.ok(command);
+        dir.exits(&format!("{command} --set expect.0.property=linearizable"), 1, &["cannot be linearized"]);
     }
     for (disk, is_asserted) in [("1ms", true), ("1s", false)] {
-        place.ok(&format!(
+        dir.ok(&format!(
             "run one-writer.json -o {disk} --set clients.writer.timeout=500ms --set cluster.storage.write={disk}"
         ));
-        let summary = place.json(&format!("{disk}/summary.json"));
+        let summary = dir.json(&format!("{disk}/summary.json"));
         let row = summary["properties"].as_array().unwrap().iter().find(|row| row["name"] == "linearizable");
         assert_eq!(row.unwrap()["asserted"], is_asserted);
     }
@@ -37,20 +37,20 @@ fn linearizability_is_asserted_only_in_runs_without_a_late_write() {
 
 #[test]
 fn a_read_may_show_a_delete_that_is_not_acknowledged_yet() {
-    let place = folder(&[(
+    let dir = folder(&[(
         "a.json",
         r#"{ "version": 1, "cluster": { "nodes": 3, "deletes": "remove" }, "keys": { "K": { "value": "v" } },
       "script": [ { "at": "0s", "client": "ann", "delete": { "key": "K", "legs": { "client_response": "1s" } } },
         { "at": "500ms", "client": "bob", "get": { "key": "K" }, "expect": { "values": [], "stale": false } } ],
       "expect": [ { "property": "all" } ] }"#,
     )]);
-    place.ok("run a.json");
-    place.ok("run a.json --set cluster.versioning=last_write_wins");
+    dir.ok("run a.json");
+    dir.ok("run a.json --set cluster.versioning=last_write_wins");
 }
 
 #[test]
 fn a_put_that_a_second_coordinator_applies_late_violates_linearizability() {
-    // D gives A up after 100 ms and forwards the first put to B. A coordinates it after the second put.
+    // D times out on A after 100 ms and forwards the first put to B. A coordinates it after the second put.
     folder(&[("a.json", r#"{ "version": 1, "keys": { "K": { "first": "A" } },
       "cluster": { "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "versioning": "last_write_wins",
         "replication": { "quorum": "strict" }, "coordination": { "write_coordinator": "first" } },

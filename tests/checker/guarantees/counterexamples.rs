@@ -1,4 +1,4 @@
-//! A guarantee yields to a run that violates it, and the known counterexamples have none.
+//! Tests that known counterexamples have no guarantee, and that a guarantee is withdrawn if a run violates it.
 
 use dynamo_sim::check::assumptions::Threat;
 use serde_json::Value as Json;
@@ -9,7 +9,7 @@ use crate::common::{Folder, copy_of, folder, one_line, printed};
 const KEPT: &str = "no_lost_acknowledged_writes";
 
 fn is_guaranteed(setting: &Json, property: &str) -> bool {
-    setting["guarantees"].as_array().unwrap().iter().find(|one| one["property"] == property).unwrap()["guaranteed"]
+    setting["guarantees"].as_array().unwrap().iter().find(|entry| entry["property"] == property).unwrap()["guaranteed"]
         == true
 }
 
@@ -22,8 +22,8 @@ fn after_a_run(folder: &Folder, arguments: &str, property: &str) -> bool {
 #[ignore = "slow"]
 fn a_put_that_can_wait_in_any_queue_can_be_forwarded_twice() {
     let folder = copy_of(&["verdicts"]);
-    let said = printed(&folder.run("choose never-admission.json --require lost.writes<=0 --seeds 5"));
-    assert!(said.contains("lost.writes") && !said.contains(BY_GUARANTEE), "{said}");
+    let output = printed(&folder.run("choose never-admission.json --require lost.writes<=0 --seeds 5"));
+    assert!(output.contains("lost.writes") && !output.contains(BY_GUARANTEE), "{output}");
     for (set, expected) in [
         (r#"cluster.coordination.admission={"limit":9,"queue":0}"#, true),
         ("cluster.coordination.admission.limit=9", false),
@@ -56,7 +56,7 @@ fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
     folder.ok("sweep plain.json --seeds 8 -o old");
     let note = "not guaranteed";
     let retried = Threat::TimestampsRenewed.reason();
-    for (set, code, says) in [
+    for (set, code, expected) in [
         ("cluster.cpu=1us", 0, note),
         ("network.bandwidth=100Gbit/s", 0, note),
         ("cluster.cpu=1us --set cluster.coordination.admission.limit=99", 1, "a guarantee is lost"),
@@ -64,7 +64,7 @@ fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
         ("cluster.coordination.peer_timeout=4ms", 1, "a guarantee is lost"),
     ] {
         folder.ok(&format!("sweep plain.json --seeds 8 -o new --force --set {set}"));
-        folder.exits("compare old new", code, &[says]);
+        folder.exits("compare old new", code, &[expected]);
     }
     folder.ok("sweep plain.json --seeds 8 -o cpu --set cluster.cpu=1us");
     folder.ok("sweep plain.json --seeds 8 -o retries --set cluster.cpu=1us --set clients.a.retries=2");
@@ -78,7 +78,7 @@ fn the_notice_of_a_named_property_has_all_threats() {
     copy_of(&["verdicts"]).exits(&command, 1, &[&notice]);
 }
 
-/// With this seeded bug, the rules overlook the wipe. Later puts replace what it destroys, so `lost.writes` is 0.
+/// The mutant makes the guarantee rules overlook the wipe. Later puts replace the wiped data, so `lost.writes` is 0.
 #[test]
 #[cfg(debug_assertions)]
 #[ignore = "slow"]
@@ -90,19 +90,19 @@ fn no_view_has_a_guarantee_that_a_run_has_violated() {
       "script": [{ "at": "1030ms", "wipe": "all" }], "sweep": { "seeds": 5, "axes": { "r": [2, 3], "w": [2, 3] } } }"#;
     let folder = folder(&[("s.json", file)]);
     let run = |command: &str| one_line(&printed(&folder.run(&format!("{command} --mutant P02"))));
-    let screens = [
+    let outputs = [
         run("sweep s.json -o out --details"),
         run("run s.json --set sweep=null -o one --details"),
         run("choose s.json --require lost.writes=0 --seeds 5 -o chosen --details"),
         run("report out --text"),
     ];
     assert!(
-        screens.iter().all(|screen| screen.contains(crate::commands::check::exit_status::WRONG_GUARANTEE)),
-        "{screens:#?}"
+        outputs.iter().all(|output| output.contains(crate::commands::check::exit_status::WRONG_GUARANTEE)),
+        "{outputs:#?}"
     );
     run("plot out --text --format svg -o figures");
     let figures = folder.files("figures").into_values().map(|svg| String::from_utf8(svg).unwrap());
-    for text in screens.into_iter().chain([run("compare out out --details")]).chain(figures) {
+    for text in outputs.into_iter().chain([run("compare out out --details")]).chain(figures) {
         let claims = [" never ", ">never", "guaranteed", BY_GUARANTEE, "configuration guarantees"];
         assert_eq!(claims.iter().find(|claim| text.contains(**claim)), None, "{text}");
     }

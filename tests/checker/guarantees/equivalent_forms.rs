@@ -1,4 +1,4 @@
-//! Equivalent ways to write a scenario have the same guarantees, and `compare` finds the same faults in them.
+//! Tests that equivalent forms of a scenario have the same guarantees, and that `compare` finds the same faults.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +12,13 @@ use super::generator::{self, one_in, pick};
 use crate::common::{Folder, folder, load_file, search_size};
 use crate::protocol::metamorphic::generator::Draws;
 
-/// The `duration` of drawn scenarios.
+/// The `duration` of generated scenarios.
 const LOAD_MS: u64 = 1_500;
 
-/// Begins the note of `compare` about runs with different faults or loads.
+/// The prefix of the note that `compare` prints for runs with different faults or loads.
 const CONDITIONS_DIFFER: &str = "the runs differ in";
 
-/// A scenario, and the traces that it names.
+/// A scenario and the trace files that it refers to.
 #[derive(Clone)]
 struct Experiment {
     file: Json,
@@ -54,7 +54,7 @@ fn remove(object: &mut Json, field: &str) -> Option<Json> {
     object.as_object_mut().expect("it is an object").remove(field)
 }
 
-/// A valid scenario with faults that repeat, outlast the load or never end, and with scripted operations.
+/// Generates a valid scenario with scripted operations and with faults that repeat, outlast the load or never end.
 fn draw(draws: &mut Draws) -> Experiment {
     let files = std::iter::repeat_with(|| {
         let target = draws.one_of(&[Property::NoLostAcknowledgedWrites, Property::Linearizable, Property::Regular]);
@@ -100,7 +100,7 @@ fn restart_crashes(_: &mut Draws, experiment: &mut Experiment) {
         return;
     }
     for step in script.iter_mut().filter(|step| step.get("crash").is_some()) {
-        let end = ms(&step["at"]).zip(ms(&step["for"])).map(|(at, lasts)| at + lasts);
+        let end = ms(&step["at"]).zip(ms(&step["for"])).map(|(at, duration)| at + duration);
         if let Some(end) = end.filter(|end| *end < LOAD_MS) {
             remove(step, "for");
             restarts.push(json!({ "at": time(end), "restart": { "nodes": step["crash"]["nodes"] } }));
@@ -115,7 +115,7 @@ fn wait_for_steps(draws: &mut Draws, experiment: &mut Experiment) {
 
 fn trace_mixes(draws: &mut Draws, experiment: &mut Experiment) {
     let mut traces = Vec::new();
-    // Rows that wait for each other may outlast a lifetime of minutes, which no closed group does.
+    // Sequential trace rows may outlast a TTL of minutes, which a closed-loop group never does.
     let has_lifetime = experiment.file.to_string().contains("2min");
     for group in
         list(experiment, "clients").iter_mut().filter(|group| !has_lifetime || group["arrival"]["open"].is_object())
@@ -128,7 +128,7 @@ fn trace_mixes(draws: &mut Draws, experiment: &mut Experiment) {
 fn in_microseconds(_: &mut Draws, experiment: &mut Experiment) {
     fn convert(json: &mut Json) {
         match json {
-            Json::Array(all) => all.iter_mut().for_each(convert),
+            Json::Array(items) => items.iter_mut().for_each(convert),
             Json::Object(fields) => fields.values_mut().for_each(convert),
             _ => *json = ms(json).map_or(json.clone(), |ms| format!("{}us", 1_000 * ms).into()),
         }
@@ -172,22 +172,22 @@ impl Experiment {
     }
 }
 
-/// How the two spellings differ for the program; `None` if the second is no valid scenario.
+/// Runs both experiments and returns their differences in guarantees and faults, or `None` if either is invalid.
 fn differences(experiments: [&Experiment; 2]) -> Option<Vec<String>> {
     let saved = experiments.map(Experiment::save);
     let results = saved.each_ref().map(|saved| Scenario::load(saved.join("s.json"))?.run());
-    let [Ok(one), Ok(other)] = results else { return None };
+    let [Ok(old_run), Ok(new_run)] = results else { return None };
     let [old, new] = saved.each_ref().map(|saved| load_file(saved.join("s.json"), &[]).settings.remove(0).spec);
     let differing = Property::ALL.iter().filter(|property| old.guarantee(**property) != new.guarantee(**property));
-    let of_guarantees =
-        differing.map(|&one| format!("{}: {:?}, then {:?}", one.name(), old.guarantee(one), new.guarantee(one)));
-    let changes = one.compare(&other).expect("both are runs");
+    let guarantee_changes =
+        differing.map(|&p| format!("{}: {:?}, then {:?}", p.name(), old.guarantee(p), new.guarantee(p)));
+    let changes = old_run.compare(&new_run).expect("both are runs");
     // A trace has the operations of its mix, but not their times.
     let is_wrong = |note: &&String| {
         note.starts_with(CONDITIONS_DIFFER) && (experiments[1].traces.is_empty() || note.contains("faults"))
     };
     let lost = changes.rows.iter().filter_map(|row| row.lost_guarantee.clone());
-    Some(of_guarantees.chain(changes.notes.iter().filter(is_wrong).cloned()).chain(lost).collect())
+    Some(guarantee_changes.chain(changes.notes.iter().filter(is_wrong).cloned()).chain(lost).collect())
 }
 
 fn search(pairs: std::ops::RangeInclusive<u64>) {
@@ -196,9 +196,9 @@ fn search(pairs: std::ops::RangeInclusive<u64>) {
         let mut draws = Draws::new(number);
         let first = draw(&mut draws);
         let (mut second, mut applied) = (first.clone(), Vec::new());
-        for (at, (name, respell)) in RESPELLINGS.into_iter().enumerate() {
-            if at as u64 == number % 8 || one_in(&mut draws, 4) {
-                respell(&mut draws, &mut second);
+        for (index, (name, rewrite)) in RESPELLINGS.into_iter().enumerate() {
+            if index as u64 == number % 8 || one_in(&mut draws, 4) {
+                rewrite(&mut draws, &mut second);
                 applied.push(name);
             }
         }
@@ -213,7 +213,7 @@ fn search(pairs: std::ops::RangeInclusive<u64>) {
 #[test]
 #[ignore = "slow: a search"]
 fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
-    // The search would pass if it overlooked every difference.
+    // Check that differences are detected at all; otherwise the search would pass vacuously.
     let file = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "10/s" }] });
     let healthy = Experiment { file, traces: Vec::new() };
     let mut crashing = healthy.clone();

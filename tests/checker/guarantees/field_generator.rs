@@ -1,6 +1,6 @@
-//! Gives a drawn scenario any other field that can change a run, and times at which that field matters.
+//! Extends a generated scenario with any other field that can change a run, and with timings at which it matters.
 //!
-//! Most values come from the profile of `check`, so a field that is added there is searched here too.
+//! Most values come from the profile of `check`, so a field that is added there is covered here too.
 
 #![expect(clippy::disallowed_types, reason = "the table is a constant that takes seconds to make")]
 
@@ -17,9 +17,9 @@ use crate::protocol::metamorphic::generator::Draws;
 /// The path of a section, such as `cluster.hints`, and a value for it.
 type Section = (String, Json);
 
-/// For each field and word that the profile draws, some sections that have it.
+/// Up to 30 example sections for each field and keyword that the profile generates.
 static OF_THE_PROFILE: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
-    let (source, mut all) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
+    let (source, mut by_word) = (built_in(), BTreeMap::<String, Vec<Section>>::new());
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
     for seed in 1..=SEEDS {
         let mut file = json!({});
@@ -29,19 +29,19 @@ static OF_THE_PROFILE: LazyLock<Vec<Vec<Section>>> = LazyLock::new(|| {
         for top in ["cluster", "network", "clients", "chaos"] {
             for (name, value) in file[top].as_object().into_iter().flatten().filter(|(name, _)| *name != "nodes") {
                 let path = format!("{top}.{name}");
-                let mut said = BTreeSet::from([path.clone()]);
-                add_said(value, &path, &mut said);
-                for word in said.into_iter().filter(|word| !word.contains(|c: char| c.is_ascii_digit())) {
-                    let known = all.entry(word).or_default();
-                    known.extend((known.len() < 30).then(|| (path.clone(), value.clone())));
+                let mut words = BTreeSet::from([path.clone()]);
+                add_said(value, &path, &mut words);
+                for word in words.into_iter().filter(|word| !word.contains(|c: char| c.is_ascii_digit())) {
+                    let examples = by_word.entry(word).or_default();
+                    examples.extend((examples.len() < 30).then(|| (path.clone(), value.clone())));
                 }
             }
         }
     }
-    all.into_values().collect()
+    by_word.into_values().collect()
 });
 
-/// What the profile leaves out, and queues that fill.
+/// Options that the profile omits, and options that fill queues.
 const OTHERS: &[Switch] = &[
     ("warmup", 20, r#"["500ms"]"#),
     ("duration", 40, r#"[{"after_recovery":"500ms","at_most":"3s"}]"#),
@@ -114,13 +114,13 @@ const STEPS: &str = r#"[
      {"at":"700ms","client":"bob","delete":{"key":"k1","context":"none","w":3}},
      {"at":"900ms","client":"ann","get":{"key":"k1","n":4,"r":3,"quorum":"strict"}}]]"#;
 
-/// The field at a path. A word on the way, such as `"on"`, becomes an object.
+/// Returns the field at `path`. A non-object along the path, such as `"on"`, is replaced by an object.
 fn field<'a>(file: &'a mut Json, path: &str) -> &'a mut Json {
-    path.split('.').fold(file, |above, name| {
-        if !above.is_object() {
-            *above = json!({});
+    path.split('.').fold(file, |parent, name| {
+        if !parent.is_object() {
+            *parent = json!({});
         }
-        &mut above[name]
+        &mut parent[name]
     })
 }
 
@@ -129,30 +129,30 @@ fn add_section(draws: &mut Draws, file: &mut Json) {
     let (path, mut value) = draws.one_of(sections);
     if path.starts_with("chaos") && value.get("every").is_some() {
         value["every"] = "400ms".into();
-        value.get_mut("for").into_iter().for_each(|lasts| *lasts = "200ms".into());
+        value.get_mut("for").into_iter().for_each(|duration| *duration = "200ms".into());
     }
     *match path.strip_prefix("clients.") {
-        Some(own) => field(&mut file["clients"][0], own),
+        Some(subpath) => field(&mut file["clients"][0], subpath),
         None => field(file, &path),
     } = value;
 }
 
-fn durations<'a>(value: &'a mut Json, all: &mut Vec<&'a mut String>) {
+fn durations<'a>(value: &'a mut Json, found: &mut Vec<&'a mut String>) {
     match value {
-        Json::Object(fields) => fields.values_mut().for_each(|value| durations(value, all)),
+        Json::Object(fields) => fields.values_mut().for_each(|value| durations(value, found)),
         Json::String(text) if text.starts_with(char::is_numeric) && text.ends_with('s') && !text.contains('/') => {
-            all.push(text)
+            found.push(text)
         }
         _ => {}
     }
 }
 
-/// Makes one time of the cluster or the network much longer, so that it outlasts a timeout or `settle`.
+/// Multiplies one duration of the cluster or the network by 20, so that it outlasts a timeout or `settle`.
 fn stretch(draws: &mut Draws, file: &mut Json) {
-    let mut all = Vec::new();
-    durations(&mut file[draws.one_of(&["cluster", "cluster", "network"])], &mut all);
-    if let Some(last) = all.len().checked_sub(1) {
-        let text = &mut *all[draws.number(0..=last as u32) as usize];
+    let mut found = Vec::new();
+    durations(&mut file[draws.one_of(&["cluster", "cluster", "network"])], &mut found);
+    if let Some(last) = found.len().checked_sub(1) {
+        let text = &mut *found[draws.number(0..=last as u32) as usize];
         let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap());
         *text = format!("{}{unit}", (number.parse::<f64>().unwrap() * 20.0).ceil());
     }
@@ -160,7 +160,7 @@ fn stretch(draws: &mut Draws, file: &mut Json) {
 
 pub fn vary(draws: &mut Draws, file: &mut Json) {
     file["version"] = draws.number(1..=2).into();
-    // Otherwise most time goes into linearizability with several writers, which nothing claims.
+    // Otherwise most time goes into checking linearizability with several writers, which is never guaranteed.
     file["measure"] = json!({ "check_budget": 2_000, "until_settled": true });
     flip(draws, file, OTHERS);
     flip(draws, &mut file["clients"][0], OF_THE_FIRST_GROUP);

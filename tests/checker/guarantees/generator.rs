@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::protocol::metamorphic::generator::{Draws, STORES};
 
-/// A field that leaves its value in one of so many scenarios, and the values that it then takes.
+/// `(path, n, values)`: in one of `n` scenarios, the field at `path` is set to an element of the JSON list `values`.
 pub type Switch = (&'static str, u32, &'static str);
 
 const DELAYS: &str = r#"["1ms", {"exponential":{"mean":"3ms"}}, {"lognormal":{"median":"1ms","p99":"60ms"}},
@@ -102,15 +102,15 @@ pub fn one_in(draws: &mut Draws, count: u32) -> bool {
     draws.number(1..=count) == 1
 }
 
-pub fn flip(draws: &mut Draws, object: &mut Json, switches: &[Switch]) {
-    for &(path, rarity, values) in switches {
+pub fn flip(draws: &mut Draws, object: &mut Json, options: &[Switch]) {
+    for &(path, rarity, values) in options {
         if one_in(draws, rarity) {
             *path.split('.').fold(&mut *object, |object, name| &mut object[name]) = pick(draws, values);
         }
     }
 }
 
-/// Nearly always R + W is N + 1.
+/// Sets random R and W, nearly always with R + W = N + 1.
 fn quorums(draws: &mut Draws, object: &mut Json, n: u32) {
     let r = if one_in(draws, 3) { draws.number(1..=n) } else { n / 2 + 1 };
     let w = if one_in(draws, 8) { draws.number(1..=n) } else { n + 1 - r };
@@ -171,7 +171,7 @@ pub fn add_operations(draws: &mut Draws, script: &mut Vec<Json>) {
     }
 }
 
-/// Lets most steps wait for a fault that has ended before, so that they begin at the same time as they did.
+/// Rewrites most steps to use `after` an earlier fault instead of `at`, keeping their start times.
 pub fn wait_for_faults(draws: &mut Draws, script: &mut [Json]) {
     let ms = |time: &Json| time.as_str()?.strip_suffix("ms")?.parse::<u32>().ok();
     let mut ends: Vec<(Json, u32)> = Vec::new();
@@ -182,11 +182,11 @@ pub fn wait_for_faults(draws: &mut Draws, script: &mut [Json]) {
             (step["after"], step["plus"]) = (name.clone(), format!("{}ms", at - end).into());
         }
         let is_once = step.get("name").is_some() && step.get("repeat").is_none();
-        ends.extend(ms(&step["for"]).filter(|_| is_once).map(|lasts| (step["name"].clone(), at + lasts)));
+        ends.extend(ms(&step["for"]).filter(|_| is_once).map(|duration| (step["name"].clone(), at + duration)));
     }
 }
 
-/// Replaces the mix of a group by a trace with the same kinds of operations, keys and sessions. Returns its name and text.
+/// Replaces a group's mix by a trace with the same operation kinds, keys and sessions. Returns its name and text.
 pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, String)> {
     let kinds: Vec<_> = group["mix"].as_object()?.keys().cloned().collect();
     let prefix = group["key_prefix"].as_str().unwrap_or("k");
@@ -208,7 +208,7 @@ pub fn replay_as_trace(draws: &mut Draws, group: &mut Json) -> Option<(String, S
     Some((file, text))
 }
 
-/// Says a scenario with traces, scripted operations and `after`, and lets some faults last. Returns the traces.
+/// Adds traces, scripted operations and `after` to a scenario, and makes some faults outlast it. Returns the traces.
 pub fn vary_spelling(draws: &mut Draws, file: &mut Json) -> Vec<(String, String)> {
     let script = file["script"].as_array_mut().expect("a list");
     if one_in(draws, 3) {
@@ -227,13 +227,14 @@ pub fn vary_spelling(draws: &mut Draws, file: &mut Json) -> Vec<(String, String)
         if is_anonymous {
             group.as_object_mut().expect("a group is an object").remove("trace_overlaps");
         }
-        let line = |line: &str| format!("{}\n", line.rsplit_once(',').filter(|_| is_anonymous).map_or(line, |it| it.0));
+        let line =
+            |line: &str| format!("{}\n", line.rsplit_once(',').filter(|_| is_anonymous).map_or(line, |parts| parts.0));
         traces.push((name, text.lines().map(line).collect()));
     }
     traces
 }
 
-/// Local quorums overlap only while all requests stay in one region.
+/// Spreads the cluster over two regions. Local quorums overlap only while all requests stay in one region.
 fn two_regions(draws: &mut Draws, file: &mut Json) {
     const LEVELS: &str = r#"["local_quorum", "local_quorum", "quorum", "each_quorum"]"#;
     file["network"]["between_regions"] = "8ms".into();
@@ -252,7 +253,7 @@ fn two_regions(draws: &mut Draws, file: &mut Json) {
     }
 }
 
-/// A scenario with a fair chance to claim the `target`. Not every combination is valid.
+/// Generates a scenario that has a fair chance of guaranteeing `target`. It may be invalid.
 pub fn scenario(draws: &mut Draws, target: Property) -> Json {
     let is_rare = target == Property::Linearizable;
     let count = draws.number(4..=6);
@@ -265,7 +266,7 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
         "cluster": { "nodes": nodes, "placement": { "by_capacity": false } },
         "clients": clients(draws, is_rare), "script": script(draws), "expect": [{ "property": "all" }] });
     let cluster = &mut file["cluster"];
-    // No preset claims more than durability and the contracts of its mechanisms.
+    // No preset guarantees more than durability and the contracts of its mechanisms.
     if matches!(target, Property::NoLostAcknowledgedWrites | Property::NoInventedValues) && one_in(draws, 2) {
         quorums(draws, &mut cluster["replication"], 3);
         let store = draws.one_of(&STORES[1..]);
@@ -289,7 +290,7 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
         two_regions(draws, &mut file);
     }
     flip(draws, &mut file, OF_ANY_CLUSTER);
-    // Only a writer that never gives up is sure not to be concurrent with itself.
+    // Only a writer that never times out is sure not to be concurrent with itself.
     if one_in(draws, if is_rare { 2 } else { 5 }) {
         let coordination = &mut file["cluster"]["coordination"];
         (coordination["timeout"], coordination["peer_timeout"]) = ("never".into(), "never".into());
@@ -298,7 +299,7 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
     file
 }
 
-/// Moves a scenario towards the guarantees that few have: linearizability, and no loss under last write wins.
+/// Biases a scenario towards rare guarantees: linearizability, and no loss under last write wins.
 pub fn favour(draws: &mut Draws, file: &mut Json, target: Property) {
     let Some(first) = file["clients"][0].as_object_mut().filter(|first| first.contains_key("mix")) else { return };
     if target == Property::Linearizable {

@@ -1,5 +1,5 @@
-//! The conditions of guarantees are written by hand, so they are tested from both sides: no run contradicts a guarantee,
-//! and each threat does harm in some run.
+//! Tests the preconditions of guarantees. They are written by hand, so they are tested in both directions: no run
+//! violates a guarantee, and each violated precondition (`Threat`) causes harm in some run.
 
 mod conditions;
 mod counterexamples;

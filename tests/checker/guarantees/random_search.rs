@@ -1,4 +1,4 @@
-//! Searches random scenarios for a run that violates a guarantee, or in which the judge contradicts itself.
+//! Searches random scenarios for a run that violates a guarantee, or in which the checker contradicts itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 const IMPLIED_BY_LINEARIZABILITY: [Property; 3] =
     [Property::Regular, Property::ReadYourWrites, Property::MonotonicReads];
 
-/// Each scenario is drawn among those that claim the next of these. The last one is always guaranteed.
+/// Each generated scenario guarantees one of these, in rotation. The last one is always guaranteed.
 const TARGETS: [Property; 7] = [
     Property::NoLostAcknowledgedWrites,
     Property::Regular,
@@ -31,14 +31,14 @@ const TARGETS: [Property; 7] = [
     Property::NoInventedValues,
 ];
 
-/// The seeds of a scenario that has come close: some property that it does not claim was violated.
+/// The number of seeds for a near miss: a scenario that violated a property that it does not guarantee.
 const SEEDS_IF_CLOSE: u64 = 6;
 const SEEDS: u64 = 2;
 
-/// From this number on, scenarios also have traces, scripted operations and `after`.
+/// Scenarios from this number on also have traces, scripted operations and `after`.
 const VARIED_FROM: u64 = 100_000;
 
-/// From this number on, they have any field, and the shortest `settle` that is said to suffice.
+/// Scenarios from this number on may have any field, and get the shortest `settle` that the rules consider enough.
 const EVERY_FIELD_FROM: u64 = 1_000_000;
 const SETTLE_SECONDS: [u64; 10] = [2, 4, 6, 8, 12, 16, 20, 30, 45, 60];
 
@@ -76,8 +76,8 @@ fn violation(run: &RunResult, property: Property) -> Option<&str> {
     if let Finding::Violated { example, .. } = &run.findings[&property] { Some(example) } else { None }
 }
 
-/// Whether "newer" means the same to all properties. Linearizability may put concurrent writes in any order, and the
-/// others go by their timestamps. Stale reads go by dots, which some settings reuse.
+/// Returns whether all properties agree on which write is newer. Linearizability may order concurrent writes freely,
+/// while the others use timestamps. Stale reads are detected by dots, which some settings reuse.
 fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
     let has_timestamps = matches!(spec.cluster.versioning, Versioning::LastWriteWins(_) | Versioning::NewestSibling);
     let has_one_writer =
@@ -86,8 +86,11 @@ fn has_one_order(spec: &Spec, run: &RunResult) -> bool {
     if has_timestamps { has_one_writer && !has_late_write } else { violation(run, Property::DotsUnique).is_none() }
 }
 
-/// Linearizability goes by values, and the others by clocks. To it no clock is truncated, and all tombstones are one
-/// value, so a delete that timed out excuses a read of an older tombstone. Scripted puts may have equal values too.
+/// Returns whether a linearizable run may still violate `property`.
+///
+/// Linearizability compares values, and the others compare clocks. It sees no clock truncation and treats all
+/// tombstones as one value, so a timed-out delete permits a read of an older tombstone. Scripted puts may have equal
+/// values too.
 fn differs_by_clocks(spec: &Spec, run: &RunResult, property: Property) -> bool {
     let truncates = spec.guarantee(Property::TruncationDropsOldest) == Guarantee::Guaranteed;
     let deletes =
@@ -100,7 +103,9 @@ fn differs_by_clocks(spec: &Spec, run: &RunResult, property: Property) -> bool {
 fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
     let (mut found, spec) = (Vec::new(), &campaign.loaded.settings[0].spec);
     let is_linearizable = run.findings[&Property::Linearizable] == Finding::Held && has_one_order(spec, run);
-    for (property, example) in Property::ALL.iter().filter_map(|&one| Some((one, violation(run, one)?))) {
+    for (property, example) in
+        Property::ALL.iter().filter_map(|&candidate| Some((candidate, violation(run, candidate)?)))
+    {
         if spec.guarantee(property) == Guarantee::Guaranteed {
             found.push(format!("{} is guaranteed: {example}", property.name()));
         } else if IMPLIED_BY_LINEARIZABILITY.contains(&property)
@@ -110,34 +115,34 @@ fn contradictions(campaign: &Campaign, run: &RunResult) -> Vec<String> {
             found.push(format!("{} follows from linearizable: {example}", property.name()));
         }
     }
-    let all = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()])).remove(0);
-    if found.is_empty() && all.verdict == Verdict::Broken {
-        found.push(format!("all: {}", all.because));
+    let overall = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()])).remove(0);
+    if found.is_empty() && overall.verdict == Verdict::Broken {
+        found.push(format!("all: {}", overall.because));
     }
     found
 }
 
-/// Returns the number of runs. A scenario with a contradiction is left in `target/contradictions`.
+/// Asserts that no scenario has a contradiction, and returns the run count. Saves failures in `target/contradictions`.
 fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
     let (mut runs, mut found) = (0, BTreeMap::new());
     for number in scenarios {
         let (source, loaded) = drawn_source(number);
         let campaign = Campaign::new(loaded, None).unwrap().with_unasserted();
         for seed in number..number + SEEDS_IF_CLOSE {
-            // Some rules of the format depend on what a seed draws.
+            // Some validation rules depend on what the seed samples.
             let Ok((config, _)) = campaign.config(0, seed) else { continue };
             let run = catch_unwind(AssertUnwindSafe(|| simulate(&config, 0, &campaign.wanted, true)));
             runs += 1;
-            let wrong = run.as_ref().map_or(vec!["it panics".into()], |run| contradictions(&campaign, run));
-            if !wrong.is_empty() {
-                found.insert(format!("{number}/drawn.json --seed {seed}"), wrong);
+            let problems = run.as_ref().map_or(vec!["it panics".into()], |run| contradictions(&campaign, run));
+            if !problems.is_empty() {
+                found.insert(format!("{number}/drawn.json --seed {seed}"), problems);
                 let directory = root().join(format!("target/contradictions/{number}"));
                 write(&directory.join("drawn.json"), &source.text);
                 source.files.iter().for_each(|(name, text)| write(&directory.join(name), text));
                 break;
             }
-            let is_close = run.is_ok_and(|run| TARGETS.iter().any(|&property| violation(&run, property).is_some()));
-            if seed + 1 >= number + SEEDS && !is_close {
+            let is_near_miss = run.is_ok_and(|run| TARGETS.iter().any(|&property| violation(&run, property).is_some()));
+            if seed + 1 >= number + SEEDS && !is_near_miss {
                 break;
             }
         }
@@ -149,8 +154,8 @@ fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
 #[test]
 #[ignore = "slow: a search"]
 fn no_random_scenario_violates_a_guaranteed_property() {
-    // These have shown rarer kinds: a redirected write, a cleanup, a merged tombstone, a reaped value, backlogs, and a
-    // duplicate that overtakes its original in storage.
+    // The listed scenarios exposed rare cases: a redirected write, a cleanup, a merged tombstone, a reaped value,
+    // backlogs, and a duplicate that overtakes its original in storage.
     search(
         (EVERY_FIELD_FROM..EVERY_FIELD_FROM + search_size(30, 140))
             .chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409, 201_508]),
@@ -187,7 +192,7 @@ fn none_of_many_random_scenarios_violates_a_guaranteed_property() {
     }
 }
 
-/// What the search never draws, with all that is below it, and why.
+/// The fields that the search never generates, including their subfields, grouped by reason.
 const NOT_DRAWN: &[(&str, &[&str])] = &[
     (
         "it does not change a run",
@@ -260,25 +265,25 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
 #[test]
 #[ignore = "slow"]
 fn the_search_draws_every_field_or_lists_it_with_a_reason() {
-    let mut said = BTreeSet::new();
+    let mut covered = BTreeSet::new();
     for number in 0..6_000 {
-        let (mut draws, mut own) = (Draws::new(number), BTreeSet::new());
+        let (mut draws, mut words) = (Draws::new(number), BTreeSet::new());
         let mut file = generator::scenario(&mut draws, Property::NoInventedValues);
         let files =
             generator::vary_spelling(&mut draws, &mut file).into_iter().map(|(name, text)| (name, text.into_bytes()));
         field_generator::vary(&mut draws, &mut file);
-        add_said(&file, "", &mut own);
+        add_said(&file, "", &mut words);
         let source = Memory { files: files.collect(), ..Memory::new("drawn.json", &format!("{file:#}")) };
-        if own.difference(&said).any(|word| !word.contains(char::is_numeric) || !word.ends_with('s'))
+        if words.difference(&covered).any(|word| !word.contains(char::is_numeric) || !word.ends_with('s'))
             && load(&source, &[]).is_ok()
         {
-            said.extend(own);
+            covered.extend(words);
         }
     }
-    assert_covers_the_format(&said, NOT_DRAWN, "tests/checker/guarantees/field_generator.rs");
+    assert_covers_the_format(&covered, NOT_DRAWN, "tests/checker/guarantees/field_generator.rs");
 }
 
-/// They have a hint that hides another, truncated clocks, a call for hints as a timer fires, and a late leave.
+/// These seeds have a hint that hides another, truncated clocks, a hint request as a timer fires, and a late leave.
 #[test]
 fn rare_seeds_of_check_violate_nothing() {
     for (seed, code) in [(910_747, 0), (911_047, 0), (911_390, 0), (912_399, 3)] {

@@ -1,7 +1,7 @@
-//! Each threat, a condition that withdraws a guarantee, has a witness: a scenario in which it violates the property.
+//! Tests that each `Threat` (a violated precondition of a guarantee) has an example that violates the property.
 //!
-//! In `tests/data/witnesses.json`, `set` gives the base scenario one threat to each of the properties in `violates`. Some
-//! threats come only together `with` another. `none` says why a threat has no witness.
+//! In `tests/data/witnesses.json`, `set` adds one threat to the base scenario for each property in `violates`. Some
+//! threats occur only together `with` another. `none` says why a threat has no example.
 
 use std::collections::BTreeSet;
 
@@ -23,8 +23,9 @@ fn each_condition_that_voids_a_guarantee_has_an_example_scenario_or_a_reason_for
     let rows = file["threats"].as_array().unwrap().iter();
     let listed =
         rows.flat_map(|row| names(&row["violates"]).map(|property| (property, row["threat"].as_str().unwrap())));
-    let wanted = OF_HARMS.iter().flat_map(|property| property.threats().map(|threat| (property.name(), threat.name())));
-    assert_eq!(BTreeSet::from_iter(listed), BTreeSet::from_iter(wanted));
+    let expected =
+        OF_HARMS.iter().flat_map(|property| property.threats().map(|threat| (property.name(), threat.name())));
+    assert_eq!(BTreeSet::from_iter(listed), BTreeSet::from_iter(expected));
 }
 
 #[test]
@@ -35,11 +36,13 @@ fn the_example_of_each_condition_that_voids_a_guarantee_violates_it_for_that_rea
         let expect: Json = names(&row["violates"]).map(|name| json!({ "property": name, "must": "break" })).collect();
         let base = Scenario::from_text(&file["base"].to_string()).unwrap().set("expect", expect.to_string()).unwrap();
         let fields = row["set"].as_object().unwrap().iter();
-        let run = fields.fold(base, |all, (path, value)| all.set(path, value.to_string()).unwrap()).run().unwrap();
+        let run =
+            fields.fold(base, |scenario, (path, value)| scenario.set(path, value.to_string()).unwrap()).run().unwrap();
         assert_eq!(run.status(), Status::Passed, "{row}");
         let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
         for property in names(&row["violates"]) {
-            let guarantee = summary["guarantees"].as_array().unwrap().iter().find(|one| one["property"] == property);
+            let guarantee =
+                summary["guarantees"].as_array().unwrap().iter().find(|entry| entry["property"] == property);
             let kinds = guarantee.unwrap()["reasons"].as_array().unwrap().iter().map(|reason| &reason["kind"]);
             assert_eq!(kinds.filter(|kind| **kind != row["with"]).collect::<Vec<_>>(), [&row["threat"]], "{row}");
         }

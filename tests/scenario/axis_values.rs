@@ -1,4 +1,4 @@
-//! An equal quantity names a value on an axis, unless the axis has the exact spelling.
+//! Tests that an axis value can be selected by an equal quantity in another unit, and that an exact match wins.
 
 use crate::common::{Folder, folder, printed};
 

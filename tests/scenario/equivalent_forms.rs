@@ -1,4 +1,4 @@
-//! Equivalent ways to write scenarios, overrides and options.
+//! Tests alternative spellings and encodings of scenarios, overrides and options.
 
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -28,21 +28,21 @@ fn alternative_spellings_of_fields_and_values_load_as_the_canonical_scenario() {
         load_text(text, set).settings.iter().map(|setting| setting.spec.single(1)).collect::<Vec<_>>()
     };
     assert_eq!(settings(TYPED, &[]), settings(CLEAN, &[]));
-    let clean = [
+    let canonical = [
         ("cluster.replication.w", "3"),
         ("network.fifo", "true"),
         ("cluster.hints", "on"),
         ("network.loss", "0.5"),
         ("seed", "1000"),
     ];
-    let typed = [
+    let alternative = [
         ("Cluster.Replication.W", "+3"),
         ("network.fifo", "True"),
         ("cluster.hints", "TRUE"),
         ("network.loss", ".5"),
         ("seed", "1_000"),
     ];
-    assert_eq!(settings(TYPED, &typed), settings(CLEAN, &clean));
+    assert_eq!(settings(TYPED, &alternative), settings(CLEAN, &canonical));
 }
 
 #[test]
@@ -91,15 +91,15 @@ fn yaml_toml_and_wrong_quotes_are_named_in_the_error() {
         ("{ “version”: 1 }", "straight"),
         ("{'version': 1}", "straight"),
     ] {
-        let said = load(&Memory::new("x.json", text), &[]).expect_err(text).to_string();
-        assert!(said.contains(cause), "{said}");
+        let error = load(&Memory::new("x.json", text), &[]).expect_err(text).to_string();
+        assert!(error.contains(cause), "{error}");
     }
 }
 
 #[test]
 fn the_schema_takes_null_for_a_field_exactly_if_it_may_be_left_out() {
     let schema: Json = serde_json::from_str(&dynamo_sim::schema()).expect("it is JSON");
-    let takes_null = |of: &Json| of["anyOf"][1] == json!({ "type": "null" });
+    let takes_null = |field_schema: &Json| field_schema["anyOf"][1] == json!({ "type": "null" });
     let fields = &schema["$defs"]["Spec"]["properties"];
     assert!(takes_null(&fields["script"]["anyOf"][0]["items"]) && fields["seed"]["default"] == 1);
     for (name, field) in fields.as_object().expect("it has fields") {

@@ -1,4 +1,4 @@
-//! The hints of errors, by kind, and inputs that need none because they have one meaning.
+//! Tests that the hints in error messages work, and that unambiguous variants are accepted without one.
 
 use crate::common::advice::{REGIONS, SCENARIO, between, invoke, project};
 use crate::common::{Invocation, load_text};
@@ -9,8 +9,8 @@ fn validate(overrides: &str) -> Invocation {
 
 #[track_caller]
 fn assert_same_runs(options: &str, usual_options: &str) {
-    let screen = |options| project().ok(&format!("run x.json --set duration=200ms {options}"));
-    assert_eq!(screen(options), screen(usual_options));
+    let output = |options| project().ok(&format!("run x.json --set duration=200ms {options}"));
+    assert_eq!(output(options), output(usual_options));
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn a_location_is_suggested_only_if_the_cluster_has_it() {
 #[test]
 fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
     let cut = r#"script=[{"at":"1s","cut":["NAME","n1"]}]"#;
-    for (template, wrong, meant) in [
+    for (template, wrong, intended) in [
         (cut, "app", "client:app"),
         (cut, "eu", "region:eu"),
         (cut, "r2", "rack:r2"),
@@ -69,8 +69,8 @@ fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
         (r#"expect=[{"property":"NAME"}]"#, "convergense", "convergence"),
     ] {
         let with_name = |name| validate(&format!("{REGIONS} {}", template.replace("NAME", name)));
-        with_name(wrong).must_say(&format!("{meant}`"));
-        with_name(meant).must_pass();
+        with_name(wrong).must_say(&format!("{intended}`"));
+        with_name(intended).must_pass();
     }
     validate(r#"script=[{"at":"1s","crash":"app"}]"#).must_say("unknown node").must_not_say("client:");
 }
@@ -78,18 +78,18 @@ fn a_suggested_name_is_taken_in_the_place_of_the_unknown_one() {
 #[test]
 fn an_advised_override_keeps_the_other_fields_of_a_group() {
     for wrong in ["client.rate", "workload.rate", "rate"] {
-        let said = validate(&format!("{wrong}=50/s")).screen;
-        let advised = format!("--set {}={}", between(&said, "; set `", "`"), between(&said, " to `", "`"));
+        let output = validate(&format!("{wrong}=50/s")).screen;
+        let advised = format!("--set {}={}", between(&output, "; set `", "`"), between(&output, " to `", "`"));
         assert_same_runs(&advised, "--set clients.app.rate=50/s");
     }
 }
 
 #[test]
 fn a_field_whose_place_is_taken_is_not_sent_to_another() {
-    for (field, meant) in [(r#""r": 1"#, "r"), (r#""quorum": "strict""#, "quorum"), (r#""rf": 2"#, "n")] {
+    for (field, intended) in [(r#""r": 1"#, "r"), (r#""quorum": "strict""#, "quorum"), (r#""rf": 2"#, "n")] {
         let fields = format!(r#"{field}, "replication": {{ "n": 3, "r": 2, "quorum": "sloppy" }}, "nodes""#);
         Invocation::of("validate x.json", &SCENARIO.replace(r#""nodes""#, &fields), &[])
-            .must_say(&format!("did you mean `cluster.replication.{meant}`? That is already"));
+            .must_say(&format!("did you mean `cluster.replication.{intended}`? That is already"));
     }
 }
 
@@ -120,8 +120,8 @@ fn a_refused_command_works_with_the_option_that_it_names() {
         ("trace x.json --format svg -o x.svg", "", "like ", "\n"),
     ] {
         let folder = project();
-        let said = folder.exits(&format!("{command} {wrong}"), 2, &[]);
-        folder.ok(&format!("{command} {}", between(&said, start, end)));
+        let output = folder.exits(&format!("{command} {wrong}"), 2, &[]);
+        folder.ok(&format!("{command} {}", between(&output, start, end)));
     }
 }
 

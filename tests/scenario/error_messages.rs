@@ -1,4 +1,4 @@
-//! Errors for bad input: their locations, and the values and suggestions that they name.
+//! Tests the errors for invalid scenarios: their locations, and the values and suggestions that they contain.
 
 use dynamo_sim::check::assumptions::Threat;
 use dynamo_sim::scenario::load;
@@ -9,12 +9,12 @@ use crate::common::{
     has_term, scenario_text,
 };
 
-/// A scenario that is right, with places to spoil it.
+/// Builds a scenario from the fields of `cluster` and further top-level fields.
 fn scenario(cluster: &str, rest: &str) -> String {
     format!("{{\n\"version\": 1,\n\"cluster\": {{ {cluster} }}{}{rest}\n}}", if rest.is_empty() { "" } else { ",\n" })
 }
 
-/// All errors, one a line.
+/// Returns all errors of a scenario, one per line.
 fn errors(text: &str) -> String {
     match load(&Memory::new("x.json", text), &[]) {
         Ok(_) => String::new(),
@@ -26,7 +26,7 @@ fn notices(text: &str) -> Vec<String> {
     load(&Memory::new("x.json", text), &[]).unwrap_or_else(|errors| panic!("{errors}")).notices
 }
 
-/// The errors of a scenario with five nodes and the given script.
+/// Returns the errors of a scenario with five nodes and the given script.
 fn script(steps: &str) -> String {
     errors(&scenario(r#""nodes": 5"#, &format!("\"script\": [\n{steps}\n]")))
 }
@@ -331,7 +331,7 @@ fn contradictory_steps_are_refused() {
         "x.json:6:48: script.b.crash.nodes",
         &[r#""n1""#, "down", "step a"],
     );
-    // A crash that has ended may happen again, and `for` ends it.
+    // A node may crash again once `for` has ended its first crash.
     assert_eq!(
         script(
             "{ \"at\": \"1s\", \"for\": \"1s\", \"crash\": { \"nodes\": \"n1\" } },\n{ \"at\": \"2s\", \"crash\": { \"nodes\": \"n1\" } }",
@@ -550,8 +550,8 @@ fn an_error_in_a_sweep_names_axis_and_point() {
         r#""sweep": { "axes": [{ "name": "w", "path": "cluster.replication.w", "values": [1, 2] }] }"#,
     );
     let both = load(&Memory::new("x.json", &swept), &[("cluster.replication.w".into(), "3".into())]);
-    let said = both.expect_err("one of them would have no effect").to_string();
-    assert_eq!(count_with_terms(said.lines(), &[r#"axis "w""#, "--set", "no effect"]), 1, "{said}");
+    let error = both.expect_err("one of them would have no effect").to_string();
+    assert_eq!(count_with_terms(error.lines(), &[r#"axis "w""#, "--set", "no effect"]), 1, "{error}");
     // If every combination is skipped, the reasons are errors.
     assert_errors(
         &sweep("[4, 5]"),

@@ -1,4 +1,4 @@
-//! One mistake in a scenario is one error, which shows what to write.
+//! Tests that each mistake in a scenario gives exactly one error, which shows the fix.
 
 use serde_json::{Value as Json, json};
 
@@ -31,19 +31,20 @@ fn guessed_files_get_one_error_for_each_mistake() {
         ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
     ];
     for (name, fragments) in files {
-        let said = printed(&folder.run(&format!("validate {name}.json")));
-        let errors: Vec<_> = said.lines().filter(|line| line.starts_with(name) || line.starts_with("error")).collect();
+        let output = printed(&folder.run(&format!("validate {name}.json")));
+        let errors: Vec<_> =
+            output.lines().filter(|line| line.starts_with(name) || line.starts_with("error")).collect();
         assert!(
             errors.len() == fragments.len() && errors.iter().zip(fragments).all(|(error, part)| error.contains(part)),
-            "{said}"
+            "{output}"
         );
     }
 }
 
 #[test]
 fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
-    let mut wrong = Vec::new();
-    for (fields, says) in [
+    let mut failures = Vec::new();
+    for (fields, expected) in [
         (json!({ "cluster": 7 }), r#""cluster": { "nodes": 7 }"#),
         (json!({ "cluster": { "nodes": 5, "membership": { "every": "2s" } } }), "`gossip_every`"),
         (json!({ "cluster": { "nodes": 5, "speculative_retry": "99PERCENTILE" } }), r#""hedge": "99p""#),
@@ -80,16 +81,17 @@ fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
     ] {
         let mut file = json!({ "version": 2, "duration": "5s", "cluster": { "nodes": 5 } });
         file.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        let said = errors(&file);
-        wrong.extend((said.lines().count() != 1 || !said.contains(says)).then(|| format!("{fields}: {said}")));
+        let output = errors(&file);
+        failures
+            .extend((output.lines().count() != 1 || !output.contains(expected)).then(|| format!("{fields}: {output}")));
     }
-    assert!(wrong.is_empty(), "{}", wrong.concat());
+    assert!(failures.is_empty(), "{}", failures.concat());
 }
 
 #[test]
 fn the_rules_of_a_misnamed_section_are_checked_in_the_same_round() {
-    let said = errors(&json!({ "version": 2, "cluster": { "nodes": 3 }, "faults": [{ "at": "1s", "crash": "n7" }] }));
-    assert!(said.contains("`script`") && said.contains(r#"unknown node "n7""#), "{said}");
+    let output = errors(&json!({ "version": 2, "cluster": { "nodes": 3 }, "faults": [{ "at": "1s", "crash": "n7" }] }));
+    assert!(output.contains("`script`") && output.contains(r#"unknown node "n7""#), "{output}");
 }
 
 fn errors(file: &Json) -> String {

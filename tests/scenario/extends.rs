@@ -1,4 +1,4 @@
-//! A scenario with `extends` is its merged form, and errors name the file that has the mistake.
+//! Tests that a scenario with `extends` equals its merged form, and that errors name the file that caused them.
 
 use dynamo_sim::Scenario;
 use serde_json::{Map, Value as Json, json};
@@ -37,24 +37,24 @@ fn objects_merge_and_lists_and_forms_replace_also_in_shards_and_in_shrink() {
         folder.run(&format!("shrink {file} --seed 1 -o {out}.min.json"));
     }
     assert_eq!(folder.read("own/runs.csv"), folder.read("merged/runs.csv"));
-    let [own, merged] =
+    let [child, merged] =
         ["own", "merged"].map(|out| folder.run(&format!("run {out}.min.json --format json -o {out}.min")));
     let digest = |output: &[u8]| serde_json::from_slice::<Json>(output).expect("a summary")["digest"].clone();
-    assert!(own.status.success() && digest(&own.stdout) == digest(&merged.stdout), "{own:?}");
+    assert!(child.status.success() && digest(&child.stdout) == digest(&merged.stdout), "{child:?}");
     assert_eq!(folder.json("own/summary.json")["about"], "");
     std::fs::remove_dir_all(folder.join("common")).expect("it is there");
     folder.exits("replay own", 0, &["Reproduced"]);
 }
 
-/// Deals the fields of an object to a base and to a file that extends it. Some of the latter replace others in the base.
+/// Randomly splits an object's fields between a base and a file that extends it. Some override a value in the base.
 fn split(whole: &Map<String, Json>, dice: &mut Dice, is_top: bool) -> [Map<String, Json>; 2] {
-    let [mut base, mut own] = [Map::new(), Map::new()];
+    let [mut base, mut child] = [Map::new(), Map::new()];
     for (name, value) in whole {
         let parts = match (value, dice.between(0, 3)) {
             _ if is_top && ["name", "about", "claims", "digest"].contains(&name.as_str()) => {
                 [None, Some(value.clone())]
             }
-            // The order of these fields numbers the keys and windows, and the base's come first.
+            // Field order determines the numbering of keys and windows, and the base's fields come first.
             (Json::Object(fields), 0..=2) if !["keys", "windows", "origins"].contains(&name.as_str()) => {
                 split(fields, dice, false).map(|part| Some(Json::Object(part)))
             }
@@ -62,11 +62,11 @@ fn split(whole: &Map<String, Json>, dice: &mut Dice, is_top: bool) -> [Map<Strin
             (_, 1 | 3) => [Some(value.clone()), None],
             _ => [None, Some(value.clone())],
         };
-        for (map, part) in [&mut base, &mut own].into_iter().zip(parts) {
+        for (map, part) in [&mut base, &mut child].into_iter().zip(parts) {
             map.extend(part.map(|part| (name.clone(), part)));
         }
     }
-    [base, own]
+    [base, child]
 }
 
 #[test]
@@ -79,9 +79,9 @@ fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
         if text.contains("\"file\"") || !whole.contains_key("cluster") {
             continue;
         }
-        let [base, mut own] = split(&whole, &mut dice, true);
-        own.insert("extends".into(), json!("base.json"));
-        let folder = folder(&[("base.json", &json!(base).to_string()), ("own.json", &json!(own).to_string())]);
+        let [base, mut child] = split(&whole, &mut dice, true);
+        child.insert("extends".into(), json!("base.json"));
+        let folder = folder(&[("base.json", &json!(base).to_string()), ("own.json", &json!(child).to_string())]);
         let scenario = Scenario::load(folder.join("own.json")).expect("it is there");
         // Objects are equal whatever the order of their fields.
         let mut merged: Json = serde_json::from_str(scenario.source().text()).expect("it is JSON");
@@ -90,7 +90,7 @@ fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
         assert_eq!(merged, whole, "{}", path.display());
         if whole["clients"].is_null() && whole["sweep"].is_null() {
             let digests = [scenario, Scenario::from_text(&text).expect("it is text")]
-                .map(|one| one.set("seed", 7).and_then(|one| one.run()).ok().map(|run| run.digests()));
+                .map(|variant| variant.set("seed", 7).and_then(|variant| variant.run()).ok().map(|run| run.digests()));
             assert_eq!(digests[0], digests[1], "{}", path.display());
             count += usize::from(digests[0].is_some());
         }
@@ -101,7 +101,7 @@ fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
 #[test]
 fn an_error_names_the_file_and_the_line_that_have_the_value() {
     let folder = files();
-    for (file, from, to, says) in [
+    for (file, from, to, expected) in [
         ("common/base.json", "\"write\": \"2ms\"", "\"wrte\": \"2ms\"", &["common/base.json:2:"][..]),
         ("common/base.json", "\"nodes\": 4", "\"nodes\": 0", &["common/base.json:2:25"]),
         ("common/base.json", "\"1s\",", "\"1s\"", &["common/base.json:1:"]),
@@ -125,10 +125,10 @@ fn an_error_names_the_file_and_the_line_that_have_the_value() {
             &["cycle", "suite/own.json extends"],
         ),
     ] {
-        let right = folder.read(file);
-        folder.write(file, right.replace(from, to));
-        assert_usage_error(&folder.run("validate suite/own.json"), says);
-        folder.write(file, right);
+        let original = folder.read(file);
+        folder.write(file, original.replace(from, to));
+        assert_usage_error(&folder.run("validate suite/own.json"), expected);
+        folder.write(file, original);
     }
     assert_usage_error(&folder.run("run merged.json --set extends=common/base.json"), &["extends: ", "overrides"]);
 }
@@ -161,7 +161,7 @@ fn stored_results_read_no_base_outside_their_folder() {
     folder.refused("replay out", 2, "no copy");
 }
 
-/// If each key were compared with each, this would take minutes.
+/// A quadratic merge would take minutes.
 #[test]
 #[ignore = "slow"]
 fn thousands_of_named_keys_are_merged_by_their_names() {
@@ -169,8 +169,8 @@ fn thousands_of_named_keys_are_merged_by_their_names() {
         Map::from_iter(numbers.map(|number| (format!("key{number}"), json!({ "value": value }))))
     };
     let base = json!({ "version": 2, "duration": "1ms", "cluster": { "nodes": 3 }, "keys": keys(0..4_000, "base") });
-    let own = json!({ "extends": "base.json", "keys": keys(2_000..6_000, "own") });
-    let folder = folder(&[("base.json", &base.to_string()), ("own.json", &own.to_string())]);
+    let child = json!({ "extends": "base.json", "keys": keys(2_000..6_000, "own") });
+    let folder = folder(&[("base.json", &base.to_string()), ("own.json", &child.to_string())]);
     let merged: Json = serde_json::from_str(&folder.ok("validate own.json --expand")).unwrap();
     let values = ["key1999", "key2000", "key5999"].map(|key| merged["keys"][key]["value"].as_str().unwrap());
     assert_eq!((merged["keys"].as_object().unwrap().len(), values), (6_000, ["base", "own", "own"]));
@@ -181,8 +181,8 @@ fn percentile_files(points: Json) -> Folder {
     let network = |points: Json| json!({ "client": { "percentiles": points } });
     let base = json!({ "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "20/s" }],
         "network": network(json!({ "p50": "1ms", "p99": "9ms", "p99.9": "35ms" })) });
-    let own = json!({ "extends": "base.json", "network": network(points) });
-    folder(&[("base.json", &base.to_string()), ("own.json", &own.to_string())])
+    let child = json!({ "extends": "base.json", "network": network(points) });
+    folder(&[("base.json", &base.to_string()), ("own.json", &child.to_string())])
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! Nothing that can be written makes the program panic: it is refused with a place, or it runs.
+//! Fuzzes user input: it must either be rejected with a location or run, and never panic.
 //!
-//! Extremes of every leaf of the format (found in the JSON Schema, so that a new field is tried without a word here),
-//! changed texts of the shipped scenarios, `--set`, traces, histories and journals. `cargo test` tries the same few hundred
-//! cases of each every time; `scripts/fuzz.sh` draws others, as many as it is told. What fails shrinks to the least that does.
+//! The inputs are extreme values for every leaf of the JSON Schema (so new fields are covered automatically), and
+//! mutations of shipped scenarios, `--set`, traces, histories and journals. `cargo test` always tries the same cases;
+//! `scripts/fuzz.sh` tries any number of fresh ones. A failure is shrunk to a minimal case.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Formatter, Write};
@@ -33,7 +33,7 @@ pub fn cases() -> ProptestConfig {
     config
 }
 
-/// A text that stands as it is in the report of a failure.
+/// A string that failure reports print verbatim.
 #[derive(Clone)]
 struct Text(String);
 
@@ -43,7 +43,7 @@ impl Debug for Text {
     }
 }
 
-/// A scenario with one of everything that fields can stand in.
+/// Returns a scenario with one of each section that can hold fields.
 fn base() -> Value {
     json!({
         "version": 1, "duration": "300ms", "settle": "200ms",
@@ -55,23 +55,22 @@ fn base() -> Value {
     })
 }
 
-/// Plays the beginning of a scenario in each of some settings. Larger ones are left alone: what a run needs is
-/// said before it is played.
+/// Simulates the start of the first two settings. Large ones are skipped, since their memory is estimated beforehand.
 fn simulate_some(loaded: &Loaded) {
     const LARGEST: u64 = 64 << 20;
     for setting in loaded.settings.iter().take(2).filter(|setting| setting.needs.bytes <= LARGEST) {
         let Ok(built) = run_config(&setting.spec, 3, &loaded.files) else { continue };
-        let wanted = Checks { properties: Property::ALL.iter().copied().collect::<BTreeSet<_>>(), ..Checks::default() };
-        // A few thousand events.
-        let mut looks = 0;
-        rehearse(&built.config, &wanted, |_| {
-            looks += 1;
-            looks == 4
+        let checks = Checks { properties: Property::ALL.iter().copied().collect::<BTreeSet<_>>(), ..Checks::default() };
+        // Stop after a few thousand events.
+        let mut polls = 0;
+        rehearse(&built.config, &checks, |_| {
+            polls += 1;
+            polls == 4
         });
     }
 }
 
-/// Reads a scenario and plays some of it. What is refused must be so with a place.
+/// Loads a scenario and simulates its start. If it is rejected, every error must have a location.
 fn is_taken(text: &str, set: &[(String, String)], files: &[(&str, &str)]) -> Result<(), TestCaseError> {
     for name in ["x.jsonc", "x.json"] {
         let mut source = Memory::new(name, text);
@@ -80,8 +79,8 @@ fn is_taken(text: &str, set: &[(String, String)], files: &[(&str, &str)]) -> Res
             Ok(loaded) if name == "x.json" => simulate_some(&loaded),
             Ok(_) => {}
             Err(errors) => {
-                let said = errors.to_string();
-                prop_assert!(!errors.is_empty() && said.lines().all(|line| line.starts_with(name)), "{}", said);
+                let message = errors.to_string();
+                prop_assert!(!errors.is_empty() && message.lines().all(|line| line.starts_with(name)), "{}", message);
                 errors.render();
             }
         }
@@ -110,7 +109,7 @@ const NUMBERS: [&str; 17] = [
 ];
 const AMOUNTS: [&str; 9] = ["0", "1", "3", "100", "65536", "4294967296", "9223372036", "106751", "9223372036854775807"];
 
-/// Values to try in a leaf of this schema, as JSON texts.
+/// Returns the values to try for a schema leaf, as JSON text.
 fn extremes(leaf: &Value) -> Vec<String> {
     if let Some(words) = leaf["enum"].as_array() {
         return words.iter().map(Value::to_string).chain(["null".into(), "\"\"".into()]).collect();
@@ -125,8 +124,8 @@ fn extremes(leaf: &Value) -> Vec<String> {
         _ => &[],
     };
     if !units.is_empty() {
-        let all = units.iter().flat_map(|unit| AMOUNTS.iter().map(move |amount| format!("\"{amount}{unit}\"")));
-        return all.collect();
+        let quantities = units.iter().flat_map(|unit| AMOUNTS.iter().map(move |amount| format!("\"{amount}{unit}\"")));
+        return quantities.collect();
     }
     match leaf["type"].as_str().or(leaf["type"][0].as_str()) {
         Some("integer" | "number") => NUMBERS.iter().map(|number| number.to_string()).collect(),
@@ -137,7 +136,7 @@ fn extremes(leaf: &Value) -> Vec<String> {
     }
 }
 
-/// The walk through the schema: at each leaf it tells where that is and how a scenario looks that has it.
+/// Traverses the schema to find its leaves, and builds scenarios that contain a given leaf.
 struct Walk<'a> {
     defs: &'a Map<String, Value>,
     found: Vec<(Vec<String>, &'a Value)>,
@@ -151,43 +150,43 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn walk(&mut self, schema: &'a Value, path: &mut Vec<String>, above: &mut Vec<*const Value>) {
+    fn walk(&mut self, schema: &'a Value, path: &mut Vec<String>, ancestors: &mut Vec<*const Value>) {
         let schema = self.resolved(schema);
-        // A distribution in a distribution in a distribution is deep enough.
-        if above.iter().filter(|other| std::ptr::eq(**other, schema)).count() > 1 {
+        // Limit the nesting of recursive types, such as distributions.
+        if ancestors.iter().filter(|other| std::ptr::eq(**other, schema)).count() > 1 {
             return;
         }
-        above.push(schema);
+        ancestors.push(schema);
         if let Some(choices) = schema["oneOf"].as_array() {
-            choices.iter().for_each(|choice| self.walk(choice, path, above));
+            choices.iter().for_each(|choice| self.walk(choice, path, ancestors));
         } else if let Some(fields) = schema["properties"].as_object() {
             for (name, field) in fields {
                 path.push(name.clone());
-                self.walk(field, path, above);
+                self.walk(field, path, ancestors);
                 path.pop();
             }
         } else if schema["items"].is_object() || schema["additionalProperties"].is_object() {
-            let (step, inside) = if schema["items"].is_object() {
+            let (step, child) = if schema["items"].is_object() {
                 ("0", &schema["items"])
             } else {
                 ("some", &schema["additionalProperties"])
             };
             path.push(step.into());
-            self.walk(inside, path, above);
+            self.walk(child, path, ancestors);
             path.pop();
         } else if let Some(pair) = schema["prefixItems"].as_array() {
-            for (at, item) in pair.iter().enumerate() {
-                path.push(at.to_string());
-                self.walk(item, path, above);
+            for (index, item) in pair.iter().enumerate() {
+                path.push(index.to_string());
+                self.walk(item, path, ancestors);
                 path.pop();
             }
         } else {
             self.found.push((path.clone(), schema));
         }
-        above.pop();
+        ancestors.pop();
     }
 
-    /// The least that this schema allows.
+    /// Returns a minimal value that satisfies the schema.
     fn least(&self, schema: &'a Value, depth: u32) -> Value {
         let schema = self.resolved(schema);
         if depth > 12 {
@@ -224,7 +223,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Puts a marker into a scenario at a path, with the least of everything around it.
+    /// Inserts `marker` at `path`, with minimal values around it. Returns `false` if the schema has no such path.
     fn put(&self, tree: &mut Value, schema: &'a Value, path: &[String], marker: &str) -> bool {
         let schema = self.resolved(schema);
         let Some((step, rest)) = path.split_first() else {
@@ -232,12 +231,12 @@ impl<'a> Walk<'a> {
             return true;
         };
         if let Some(choices) = schema["oneOf"].as_array() {
-            // The choice that the path goes through; what stands there of another one goes.
+            // Use the alternative that contains the path, replacing the value of any other.
             return choices.iter().any(|choice| {
-                let mut tried = tree.clone();
-                let fits = self.goes(choice, path, 0) && self.put(&mut tried, choice, path, marker);
+                let mut candidate = tree.clone();
+                let fits = self.goes(choice, path, 0) && self.put(&mut candidate, choice, path, marker);
                 if fits {
-                    *tree = tried;
+                    *tree = candidate;
                 }
                 fits
             });
@@ -247,19 +246,19 @@ impl<'a> Walk<'a> {
             if !tree.is_object() || is_choice && tree.get(step).is_none() {
                 *tree = self.least(schema, 0);
             }
-            let inside = match tree.get(step) {
-                Some(inside) => inside.clone(),
+            let child = match tree.get(step) {
+                Some(child) => child.clone(),
                 None => self.least(field, 0),
             };
-            tree[step] = inside;
+            tree[step] = child;
             return self.put(&mut tree[step], field, rest, marker);
         }
         if let Some(pair) = schema["prefixItems"].as_array() {
             if !tree.is_array() {
                 *tree = self.least(schema, 0);
             }
-            let at: usize = step.parse().expect("a place in a list");
-            return self.put(&mut tree[at], &pair[at], rest, marker);
+            let index: usize = step.parse().expect("a place in a list");
+            return self.put(&mut tree[index], &pair[index], rest, marker);
         }
         if schema["items"].is_object() {
             if tree.as_array().is_none_or(Vec::is_empty) {
@@ -286,7 +285,7 @@ impl<'a> Walk<'a> {
         if let Some(choices) = schema["oneOf"].as_array() {
             return choices.iter().any(|choice| self.goes(choice, path, depth + 1));
         }
-        let inside = match schema["properties"].get(step) {
+        let child = match schema["properties"].get(step) {
             Some(field) => field,
             None if schema["items"].is_object() => &schema["items"],
             None if schema["additionalProperties"].is_object() => &schema["additionalProperties"],
@@ -295,19 +294,19 @@ impl<'a> Walk<'a> {
                 None => return false,
             },
         };
-        self.goes(inside, rest, depth + 1)
+        self.goes(child, rest, depth + 1)
     }
 }
 
-/// Steps whose fields stand beside an action and a time.
+/// If `path` is in the script, adds the time, action and client that the first step lacks.
 fn completed(mut tree: Value, path: &[String]) -> Value {
     if path[0] == "script" {
         let step = &mut tree["script"][0];
         if step.get("at").is_none() && step.get("after").is_none() {
             step["at"] = json!("100ms");
         }
-        let beside = ["name", "at", "after", "plus", "for", "repeat", "client", "draws", "expect"];
-        if step.as_object().is_some_and(|fields| fields.keys().all(|name| beside.contains(&name.as_str()))) {
+        let non_actions = ["name", "at", "after", "plus", "for", "repeat", "client", "draws", "expect"];
+        if step.as_object().is_some_and(|fields| fields.keys().all(|name| non_actions.contains(&name.as_str()))) {
             step["crash"] = json!({ "nodes": "n2" });
         }
         if ["get", "put", "delete", "update"].iter().any(|name| step.get(*name).is_some())
@@ -319,7 +318,7 @@ fn completed(mut tree: Value, path: &[String]) -> Value {
     tree
 }
 
-/// Each leaf of the format with each of its extremes.
+/// Returns each pair of a schema leaf and one of its extreme values.
 fn leaves() -> Vec<(Vec<String>, String)> {
     let schema = schema();
     let mut walk = Walk { defs: schema["$defs"].as_object().expect("definitions"), found: Vec::new() };
@@ -332,7 +331,7 @@ fn leaves() -> Vec<(Vec<String>, String)> {
     walk.found.iter().flat_map(with_values).collect()
 }
 
-/// The base with extremes in some leaves, and with what else these need.
+/// Generates the base scenario with extreme values in one or two leaves, and the fields that these require.
 fn extreme_scenario() -> impl Strategy<Value = Text> {
     let schema = schema();
     vec(select(leaves()), 1..=2).prop_map(move |chosen| {
@@ -352,72 +351,71 @@ fn extreme_scenario() -> impl Strategy<Value = Text> {
     })
 }
 
-/// The scenarios of the project, as they stand.
 fn shipped() -> Vec<String> {
     json_files("scenarios").iter().map(read).collect()
 }
 
-/// Pieces of a text between which nothing is cut: words, numbers, signs.
+/// Splits a text into words, numbers and single other characters.
 fn pieces(text: &str) -> Vec<&str> {
-    let mut all = Vec::new();
+    let mut tokens = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
         let is_word = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         let end = if is_word(first) { rest.find(|c| !is_word(c)).unwrap_or(rest.len()) } else { first.len_utf8() };
-        all.push(&rest[..end]);
+        tokens.push(&rest[..end]);
         rest = &rest[end..];
     }
-    all
+    tokens
 }
 
-/// Places of all values in a tree, as JSON pointers.
-fn pointers(value: &Value, place: String, all: &mut Vec<String>) {
+/// Collects the JSON pointers of all values in a tree.
+fn pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
     match value {
         Value::Object(map) => map.iter().for_each(|(name, value)| {
-            pointers(value, format!("{place}/{}", name.replace('~', "~0").replace('/', "~1")), all)
+            pointers(value, format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1")), found)
         }),
         Value::Array(list) => {
-            list.iter().enumerate().for_each(|(at, value)| pointers(value, format!("{place}/{at}"), all))
+            list.iter().enumerate().for_each(|(index, value)| pointers(value, format!("{pointer}/{index}"), found))
         }
         _ => {}
     }
-    all.push(place);
+    found.push(pointer);
 }
 
-/// Something wrong with a text: what, where, and by what or from where.
+/// A mutation: its kind, its position, and its replacement value or source position.
 type Edit = (u8, Index, Index);
 
-fn edited(text: &str, (what, at, by): &Edit) -> String {
+fn edited(text: &str, (kind, at, by): &Edit) -> String {
     if text.is_empty() {
         return String::new();
     }
-    let mut all = pieces(text);
-    match what {
-        // A number that is an extreme.
+    let mut tokens = pieces(text);
+    match kind {
+        // Replace a number with an extreme value.
         0 => {
             let is_number = |piece: &str| piece.starts_with(|c: char| c.is_ascii_digit());
-            let places: Vec<usize> = (0..all.len()).filter(|at| is_number(all[*at])).collect();
+            let places: Vec<usize> = (0..tokens.len()).filter(|at| is_number(tokens[*at])).collect();
             if places.is_empty() {
                 return text.to_string();
             }
             let place = *at.get(&places);
-            let unit = all[place].trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+            let unit = tokens[place].trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
             let number = if unit.is_empty() { *by.get(&NUMBERS) } else { *by.get(&AMOUNTS) };
             let changed = format!("{number}{unit}");
-            all[place] = &changed;
-            all.concat()
+            tokens[place] = &changed;
+            tokens.concat()
         }
         1 => {
-            let [from, to] = [at, by].map(|one| one.index(all.len()));
-            all.swap(from, to);
-            all.concat()
+            let [from, to] = [at, by].map(|choice| choice.index(tokens.len()));
+            tokens.swap(from, to);
+            tokens.concat()
         }
-        // A value in the place of another.
+        // Replace one JSON value with another from the same tree.
         2 => {
             let Ok(mut tree) = serde_json::from_str::<Value>(text) else { return text.to_string() };
             let mut places = Vec::new();
             pointers(&tree, String::new(), &mut places);
-            let [to, from] = [at, by].map(|one| places[one.index(places.len())].as_str());
+            let [to, from] = [at, by].map(|choice| places[choice.index(places.len())].as_str());
             let value = tree.pointer(from).expect("it is of this tree").clone();
             *tree.pointer_mut(to).expect("it is of this tree") = value;
             tree.to_string()
@@ -428,22 +426,22 @@ fn edited(text: &str, (what, at, by): &Edit) -> String {
             bytes[at] ^= 1 << by.index(8);
             String::from_utf8_lossy(&bytes).into_owned()
         }
-        _ => all[..at.index(all.len())].concat(),
+        _ => tokens[..at.index(tokens.len())].concat(),
     }
 }
 
-/// One of these texts with something wrong in it.
+/// Generates one of `texts` with one or two mutations.
 fn changed(texts: Vec<String>) -> impl Strategy<Value = Text> {
     let edits = vec((0u8..5, any::<Index>(), any::<Index>()), 1..=2);
     (select(texts), edits).prop_map(|(text, edits)| Text(edits.iter().fold(text, |text, edit| edited(&text, edit))))
 }
 
-/// Assignments of the command line: to leaves, to what is above them, or to anything.
+/// Generates `--set` assignments to leaves, to their ancestors, or to arbitrary paths.
 fn assignments() -> impl Strategy<Value = Vec<(String, String)>> {
-    // What lies deeper is in a choice that the base has not made.
+    // Deeper leaves belong to alternatives that the base scenario does not use.
     let mut leaves = leaves();
     leaves.retain(|(path, _)| path.len() < 4);
-    let some = [
+    let odd_values = [
         "{}",
         "[]",
         "null",
@@ -458,7 +456,7 @@ fn assignments() -> impl Strategy<Value = Vec<(String, String)>> {
     let path = prop_oneof![4 => known, 1 => "[a-z*0-9.]{0,40}"];
     let value = prop_oneof![
         2 => select(leaves).prop_map(|(_, value)| value),
-        1 => select(some.map(String::from).to_vec()),
+        1 => select(odd_values.map(String::from).to_vec()),
         1 => "[\\[{\"a-z0-9}\\]]{0,10}",
     ];
     vec(prop_oneof![fitting, (path, value)], 1..=2)
@@ -481,13 +479,13 @@ const HISTORIES: [&str; 3] = [
         INFO  jepsen.util - 1\t:invoke\t:read\tnil\nINFO  jepsen.util - 1\t:ok\t:read\t2\n",
 ];
 
-/// Two short runs.
+/// Returns a campaign of two short runs.
 fn a_campaign() -> Campaign {
     let loaded = load(&Memory::new("x.json", &base().to_string()), &[]).unwrap_or_else(|errors| panic!("{errors}"));
     Campaign::new(loaded, Some((1, 2))).expect("it can be judged")
 }
 
-/// Their journal, without its checksums.
+/// Returns the journal of `sample_campaign`, without checksums.
 fn a_journal() -> String {
     let campaign = a_campaign();
     let directory = folder(&[]);
@@ -501,15 +499,15 @@ fn a_journal() -> String {
     text.lines().map(|line| format!("{}}}\n", line.split(",\"xxh3\"").next().unwrap_or(line))).collect()
 }
 
-/// Gives each line the checksum that fits it: what is read then is what the line says.
+/// Adds a valid checksum to each line, so that the reader goes on to parse its content.
 fn sealed(text: &str) -> String {
-    let (mut all, mut seal) = (String::new(), 0u64);
+    let (mut output, mut checksum) = (String::new(), 0u64);
     for line in text.lines() {
-        let own = line.strip_suffix('}').unwrap_or(line);
-        seal = xxhash_rust::xxh3::xxh3_64(&[&seal.to_le_bytes(), own.as_bytes()].concat());
-        writeln!(all, "{own},\"xxh3\":\"{seal:016x}\"}}").expect("a text takes all");
+        let body = line.strip_suffix('}').unwrap_or(line);
+        checksum = xxhash_rust::xxh3::xxh3_64(&[&checksum.to_le_bytes(), body.as_bytes()].concat());
+        writeln!(output, "{body},\"xxh3\":\"{checksum:016x}\"}}").expect("a text takes all");
     }
-    all
+    output
 }
 
 proptest! {
@@ -549,14 +547,14 @@ proptest! {
         let directory = folder(&[]);
         let path = directory.path().join("journal");
         std::fs::write(&path, sealed(&text.0)).expect("it can be written");
-        let mut folded = Aggregate::default();
+        let mut aggregate = Aggregate::default();
         let campaign = a_campaign();
-        let _ = journal::read(&path, |_| Ok(()), &mut Codec::new(&campaign), |record, _| folded.add(record));
-        let _ = campaign.judge(folded);
+        let _ = journal::read(&path, |_| Ok(()), &mut Codec::new(&campaign), |record, _| aggregate.add(record));
+        let _ = campaign.judge(aggregate);
     }
 }
 
-/// What once panicked or allocated without bounds, and what is said of it now; nothing where it runs to its end.
+/// Inputs that could panic or allocate without bound. Each has its expected error, or `""` if it must run to the end.
 #[test]
 fn huge_numbers_in_a_scenario_are_refused_or_run_without_a_panic() {
     let crash = |times: u32| {
@@ -600,17 +598,20 @@ fn huge_numbers_in_a_scenario_are_refused_or_run_without_a_panic() {
         ("gamma", vec![("network.within_region", "{\"gamma\":{\"mean\":\"1ms\",\"shape\":1e15}}".into())], ""),
     ];
     let text = base().to_string();
-    for (name, set, says) in cases {
+    for (name, set, expected) in cases {
         let set: Vec<(String, String)> = set.into_iter().map(|(path, value)| (path.to_string(), value)).collect();
         let built = load(&Memory::new("x.json", &text), &set).map_err(|errors| errors.to_string()).and_then(|loaded| {
-            run_config(&loaded.settings[0].spec, 3, &loaded.files).map_err(|wrong| wrong.join("\n"))
+            run_config(&loaded.settings[0].spec, 3, &loaded.files).map_err(|problems| problems.join("\n"))
         });
         match built {
             Ok(built) => {
-                assert_eq!(says, "", "{name} is not refused");
+                assert_eq!(expected, "", "{name} is not refused");
                 simulate(&built.config, 0, &Checks::default(), true);
             }
-            Err(said) => assert!(!says.is_empty() && said.contains(says), "{name}: {said:?} does not say {says:?}"),
+            Err(message) => assert!(
+                !expected.is_empty() && message.contains(expected),
+                "{name}: {message:?} does not say {expected:?}"
+            ),
         }
     }
 }

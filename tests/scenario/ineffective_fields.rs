@@ -1,4 +1,4 @@
-//! What a user wrote takes effect, or gets a notice; and a notice or an error names the cause.
+//! Tests that every field of a scenario takes effect or gets a notice, and that notices and errors name the cause.
 
 use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
@@ -11,8 +11,8 @@ const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes":
 
 const NO_EFFECT: &str = "no effect";
 
-fn with_base(own: &str) -> Folder {
-    folder(&[("base.json", BASE), ("x.json", &format!(r#"{{ "extends": "base.json", {own} }}"#))])
+fn with_base(fields: &str) -> Folder {
+    folder(&[("base.json", BASE), ("x.json", &format!(r#"{{ "extends": "base.json", {fields} }}"#))])
 }
 
 #[test]
@@ -23,18 +23,18 @@ fn faults_after_the_load_get_their_cause_and_the_remedy() {
     assert_line(&folder.screen(run, 0), &["! 5 of 6", TOO_LATE, "`roll`", r#""after_recovery""#]);
     let until_recovered = r#"--set duration={"after_recovery":"1s","at_most":"LIMIT"} --set clients.app.rate=20/s"#;
     exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "20s")), 0, &["raise `duration.at_most`"]);
-    let said = exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
-    assert!(!said.contains(TOO_LATE), "{said}");
+    let output = exits(&folder, &format!("{run} {}", until_recovered.replace("LIMIT", "10min")), 0, &[]);
+    assert!(!output.contains(TOO_LATE), "{output}");
 }
 
 #[test]
 fn an_axis_of_the_base_that_replaces_a_value_is_named() {
-    let own = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
-    let folder = own(3);
+    let with_r = |r: u8| with_base(&format!(r#""cluster": {{ "replication": {{ "r": {r} }} }}"#));
+    let folder = with_r(3);
     let warning = ["! cluster.replication.r", NO_EFFECT, "`r`", "base.json", r#""sweep": null"#];
     assert_line(&folder.screen("run x.json -o out", 0), &warning);
     exits(&folder, "replay out", 0, &["Reproduced"]);
-    assert!(!exits(&own(2), "run x.json", 0, &[]).contains(NO_EFFECT));
+    assert!(!exits(&with_r(2), "run x.json", 0, &[]).contains(NO_EFFECT));
 }
 
 #[test]
@@ -73,8 +73,8 @@ fn a_conflict_with_the_base_names_it_and_the_way_out() {
 fn shrink_points_a_seed_of_check_to_chaos() {
     let folder = copy_of(&["verdicts"]);
     exits(&folder, "shrink ci/scenarios/steady.json --seed 10", 2, &["nothing is violated", "add --chaos"]);
-    let said = exits(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
-    assert!(!said.contains("add --chaos"), "{said}");
+    let output = exits(&folder, "shrink ci/scenarios/steady.json --seed 10 --chaos", 2, &["nothing is violated"]);
+    assert!(!output.contains("add --chaos"), "{output}");
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn replicas_that_differ_while_hints_wait_are_inconclusive() {
     let (folder, check) = (copy_of(&["verdicts"]), "check no-settle.json --seeds 12..12");
     exits(&folder, check, 3, &["convergence", "raise `settle`"]);
     exits(&folder, &format!("{check} --set settle=10min"), 0, &[]);
-    // Without hints and repairs, no time would mend them.
+    // Without hints and repair, the replicas never converge.
     let lasting =
         "--set cluster.hints=off --set cluster.read_repair=off --set network.connections=off --set settle=1min";
     exits(&folder, &format!("check no-settle.json --seeds 20 {lasting}"), 1, &["replicas that stay different"]);
@@ -117,7 +117,7 @@ fn results_of_0_11_replay_by_its_rule() {
     exits(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
 }
 
-/// Paths with three values each that differ from their defaults. Some lie within others.
+/// Returns paths with three non-default values each. Some paths are nested in others.
 fn fields() -> [(&'static str, [Json; 3]); 6] {
     let think = |time: &str| json!({ "lognormal": { "median": time, "sigma": 0.5 } });
     [
@@ -132,21 +132,23 @@ fn fields() -> [(&'static str, [Json; 3]); 6] {
 
 fn leaves(path: &str, value: &Json) -> Vec<(String, Json)> {
     match value {
-        Json::Object(fields) => fields.iter().flat_map(|(name, one)| leaves(&format!("{path}.{name}"), one)).collect(),
+        Json::Object(fields) => {
+            fields.iter().flat_map(|(name, child)| leaves(&format!("{path}.{name}"), child)).collect()
+        }
         _ => vec![(path.into(), value.clone())],
     }
 }
 
-/// A value that a file has, or one of its axes.
+/// A value that a file or one of its axes assigns.
 struct Written {
     file: u64,
     axis: Option<String>,
-    /// All that it replaces.
+    /// The path of the whole subtree that the assignment replaces.
     path: &'static str,
     leaf: (String, Json),
 }
 
-/// Writes `0.json`, which extends `1.json` and `2.json`.
+/// Writes `0.json`, which extends `1.json`, which extends `2.json`. Returns their assignments.
 fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
     let (mut written, mut axes) = (Vec::new(), Vec::new());
     for file in 0..3 {
@@ -175,9 +177,9 @@ fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
                 *path.split('.').fold(&mut json, |json, step| &mut json[step]) = value;
             }
         }
-        // A later draw of one file may have replaced an earlier one.
-        let at = |path: &str| path.split('.').fold(&json, |json, step| &json[step]);
-        written.retain(|it| it.file != file || it.axis.is_some() || *at(&it.leaf.0) == it.leaf.1);
+        // A later assignment in the same file may have replaced an earlier one.
+        let value_at = |path: &str| path.split('.').fold(&json, |json, step| &json[step]);
+        written.retain(|entry| entry.file != file || entry.axis.is_some() || *value_at(&entry.leaf.0) == entry.leaf.1);
         folder.write(&format!("{file}.json"), json.to_string());
     }
     written
@@ -192,8 +194,11 @@ fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
         let written = drawn_files(&mut Dice::new(seed), &folder);
         let scenario = dynamo_sim::Scenario::load(folder.join("0.json")).unwrap();
         let Ok(loaded) = load(scenario.source(), &[]) else { continue };
-        let runs: Vec<_> =
-            loaded.settings.iter().map(|it| serde_json::from_str::<Json>(&it.spec.to_string()).unwrap()).collect();
+        let runs: Vec<_> = loaded
+            .settings
+            .iter()
+            .map(|setting| serde_json::from_str::<Json>(&setting.spec.to_string()).unwrap())
+            .collect();
         for Written { file, axis, leaf: (path, value), .. } in &written {
             let is_run = runs.iter().any(|run| path.split('.').fold(run, |json, step| &json[step]) == value);
             let replaces = |other: &&Written| {
@@ -205,7 +210,7 @@ fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
                 let named = axis.as_ref().unwrap_or(path);
                 let files = [0, 1, 2].map(|file| folder.read(&format!("{file}.json")));
                 assert!(
-                    loaded.notices.iter().any(|it| it.contains(named)),
+                    loaded.notices.iter().any(|notice| notice.contains(named)),
                     "{path} of {file}: {files:#?} {:?}",
                     loaded.notices
                 );

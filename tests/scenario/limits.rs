@@ -1,4 +1,4 @@
-//! Input past a limit is refused before it takes memory, and long scripts take linear time.
+//! Tests that oversized input is rejected before it uses memory, and that long scripts and many groups scale.
 
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -56,7 +56,7 @@ fn five_hundred_dependent_steps_all_run() {
     assert!(end.ended_at.as_ms() < 1_000.0, "it ends with its last step");
 }
 
-/// The user CPU time of printing a stored run with this many equal client groups.
+/// Returns the user CPU time of printing a stored run with this many identical client groups.
 #[cfg(target_os = "linux")]
 fn seconds_to_print(group_count: usize) -> f64 {
     use crate::common::{tested_program, text};

@@ -1,4 +1,4 @@
-//! The estimate of memory refuses what would not fit, lets through what would, and stays near measured peaks.
+//! Tests that the memory estimate rejects only scenarios that would not fit, and stays near measured peaks.
 
 use dynamo_sim::scenario::needs::ALLOWED;
 
@@ -10,8 +10,8 @@ const CLOSED: &str = r#"{ "version": 1, "duration": "200ms", "cluster": { "nodes
 
 #[test]
 fn multi_gets_that_would_not_fit_are_refused() {
-    let says = ["clients.u.fan_out", "requests in flight"];
-    folder(&[("a.json", CLOSED)]).exits("validate a.json --set clients.u.fan_out=10000", 2, &says);
+    let expected = ["clients.u.fan_out", "requests in flight"];
+    folder(&[("a.json", CLOSED)]).exits("validate a.json --set clients.u.fan_out=10000", 2, &expected);
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn a_trace_needs_memory_for_the_rows_that_are_replayed() {
     assert!((1_000..2_000).contains(&((whole - part) / 4_000)), "{part} and {whole}");
 }
 
-/// Only Linux shows the peak of a process in a file.
+/// Compares estimates with measured peaks, which only Linux exposes in a file.
 #[cfg(target_os = "linux")]
 mod drawn {
     use std::process::{Command, Stdio};
@@ -86,7 +86,7 @@ mod drawn {
         compare(100..140);
     }
 
-    /// An estimate of at most four times the peak refuses no run that needs under 1 GiB.
+    /// An estimate of at most four times the peak rejects no run that needs under 1 GiB.
     #[allow(clippy::disallowed_macros, reason = "the manual quotes the extremes that it prints")]
     fn compare(seeds: impl IntoIterator<Item = u64>) {
         let is_off = |seed: &u64| {
@@ -106,7 +106,7 @@ mod drawn {
         assert!(peak < 400_000_000 && (peak / 2..2 * peak).contains(&estimate), "{estimate} bytes for {peak}");
     }
 
-    /// The most resident bytes of a run, in the build that `DYNAMO_SIM` names if it is set.
+    /// Returns the peak resident set size of a run in bytes. Uses the build in `DYNAMO_SIM` if that is set.
     fn peak(text: &str) -> u64 {
         let folder = folder(&[("a.json", text)]);
         let mut command = other_build().map_or_else(|| program(&[], folder.path()), Command::new);
@@ -128,7 +128,7 @@ mod drawn {
         among[draws.below(among.len() as u64) as usize].clone()
     }
 
-    /// Some 100,000 operations, which take a few times the memory of the program itself. Odd seeds are closed.
+    /// Generates about 100,000 operations, which take a few times the program's base memory. Odd seeds are closed-loop.
     fn scenario(seed: u64) -> Json {
         let draws = &mut Stream::new(seed, Purpose::Placement, 0);
         let (groups, fan_out) = (pick(draws, &[1, 1, 4]), pick(draws, &[1, 1, 30, 1_000]));

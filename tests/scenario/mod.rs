@@ -1,4 +1,4 @@
-//! Scenario files: their format, overrides, limits and error messages.
+//! Tests scenario files: their format, overrides, limits and error messages.
 
 mod axis_values;
 mod equivalent_forms;

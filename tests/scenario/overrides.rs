@@ -1,4 +1,4 @@
-//! An override, an axis and a piece of advice mean what the user's words say.
+//! Tests that overrides, axes and the fixes suggested by errors preserve the user's intent.
 
 use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
@@ -77,30 +77,30 @@ fn one_value_that_looks_like_several_gets_a_notice() {
     }
 }
 
-/// The scenario with the fragment of its first error in the place of the fields `mistaken` of the object at `pointer`.
+/// Adds the invalid fields `mistaken` at `pointer`, and returns the scenario with the first suggested fix instead.
 fn as_advised(pointer: &str, mistaken: &Json) -> Json {
     let mut file = scenario(&json!({}), &json!({}));
     let clean = file.clone();
     file.pointer_mut(pointer).unwrap().as_object_mut().unwrap().extend(mistaken.as_object().unwrap().clone());
-    let (said, mut file) = (errors(&file), clean);
-    for advice in said.lines().filter_map(|line| line.split_once("; write `")).take(1) {
-        let (fragment, place) = advice.1.split_once('`').unwrap();
-        let place = place.split('`').nth(1).map_or(pointer.into(), |path| format!("/{}", path.replace('.', "/")));
-        merge(file.pointer_mut(&place).unwrap(), serde_json::from_str(&format!("{{{fragment}}}")).unwrap());
+    let (message, mut file) = (errors(&file), clean);
+    for advice in message.lines().filter_map(|line| line.split_once("; write `")).take(1) {
+        let (fragment, target) = advice.1.split_once('`').unwrap();
+        let target = target.split('`').nth(1).map_or(pointer.into(), |path| format!("/{}", path.replace('.', "/")));
+        merge(file.pointer_mut(&target).unwrap(), serde_json::from_str(&format!("{{{fragment}}}")).unwrap());
     }
     file
 }
 
-fn merge(own: &mut Json, new: Json) {
+fn merge(target: &mut Json, new: Json) {
     match new {
-        Json::Object(fields) => fields.into_iter().for_each(|(name, value)| merge(&mut own[name], value)),
-        value => *own = value,
+        Json::Object(fields) => fields.into_iter().for_each(|(name, value)| merge(&mut target[name], value)),
+        value => *target = value,
     }
 }
 
 #[test]
 fn following_the_advice_gives_what_the_words_said() {
-    let of_groups = [
+    let group_cases = [
         (json!({ "writes": 0.1 }), json!({ "mix": { "get": 0.9, "put": 0.1 } })),
         (json!({ "write_percent": 0.5 }), json!({ "mix": { "get": 0.995, "put": 0.005 } })),
         (json!({ "readRatio": "95%" }), json!({ "mix": { "get": 0.95, "put": 0.05 } })),
@@ -111,7 +111,7 @@ fn following_the_advice_gives_what_the_words_said() {
         (json!({ "no_preload": true }), json!({ "preload": false })),
         (json!({ "token_aware": true }), json!({ "routing": "ring_aware" })),
     ];
-    let of_clusters = [
+    let cluster_cases = [
         (json!({ "sloppy_quorum": false }), json!({ "replication": { "quorum": "strict" } })),
         (json!({ "strict_quorum": true }), json!({ "replication": { "quorum": "strict" } })),
         (json!({ "allow_mult": false }), json!({ "versioning": "newest_sibling" })),
@@ -122,24 +122,24 @@ fn following_the_advice_gives_what_the_words_said() {
         (json!({ "dvv_enabled": false }), json!({ "versioning": "vector_clock" })),
         (json!({ "rack_aware": false }), json!({ "placement": { "spread": "nodes" } })),
     ];
-    let groups = of_groups.map(|(mistaken, meant)| ("/clients/0", mistaken, scenario(&json!({}), &meant)));
-    let clusters = of_clusters.map(|(mistaken, meant)| ("/cluster", mistaken, scenario(&meant, &json!({}))));
-    for (pointer, mistaken, meant) in groups.into_iter().chain(clusters) {
+    let groups = group_cases.map(|(mistaken, intended)| ("/clients/0", mistaken, scenario(&json!({}), &intended)));
+    let clusters = cluster_cases.map(|(mistaken, intended)| ("/cluster", mistaken, scenario(&intended, &json!({}))));
+    for (pointer, mistaken, intended) in groups.into_iter().chain(clusters) {
         let advised = as_advised(pointer, &mistaken);
-        let [got, wanted] = [&advised, &meant].map(|file| load_text(&file.to_string(), &[]).base);
-        assert!(got == wanted, "{mistaken} became {advised}");
+        let [actual, expected] = [&advised, &intended].map(|file| load_text(&file.to_string(), &[]).base);
+        assert!(actual == expected, "{mistaken} became {advised}");
     }
 }
 
 #[test]
 fn no_example_reverses_a_switch() {
     for cluster in [json!({ "reads": { "hedge": true } }), json!({ "speculative_retry": true })] {
-        let said = errors(&scenario(&cluster, &json!({})));
-        assert!(!said.contains("write `"), "{said}");
+        let message = errors(&scenario(&cluster, &json!({})));
+        assert!(!message.contains("write `"), "{message}");
     }
     for field in ["fsync", "vnodes"] {
-        let said = errors(&scenario(&json!({ field: false }), &json!({})));
-        assert!(said.contains("unknown field") && !said.contains("write `"), "{said}");
+        let message = errors(&scenario(&json!({ field: false }), &json!({})));
+        assert!(message.contains("unknown field") && !message.contains("write `"), "{message}");
     }
 }
 
@@ -158,7 +158,7 @@ fn a_statistic_in_other_words_is_answered_with_the_same_statistic() {
         file["expect"] = json!([{ "metric": format!("get.latency.{statistic}"), "below": "1s" }]);
         file
     };
-    for (written, meant) in [
+    for (written, intended) in [
         ("p100", "max"),
         ("median", "p50"),
         ("avg", "mean"),
@@ -168,12 +168,12 @@ fn a_statistic_in_other_words_is_answered_with_the_same_statistic() {
         ("P75", "p75"),
         ("p99_9", "p999"),
     ] {
-        let said = errors(&expecting(written));
-        assert!(said.contains(&format!("{DID_YOU_MEAN} `get.latency.{meant}`")), "{said}");
+        let message = errors(&expecting(written));
+        assert!(message.contains(&format!("{DID_YOU_MEAN} `get.latency.{intended}`")), "{message}");
     }
-    let mut of_writes = expecting("max");
-    of_writes["expect"][0]["metric"] = "write.latency.median".into();
-    assert!(errors(&of_writes).contains("`put.latency.p50`"));
+    let mut write_metric = expecting("max");
+    write_metric["expect"][0]["metric"] = "write.latency.median".into();
+    assert!(errors(&write_metric).contains("`put.latency.p50`"));
     let notices = |statistic| load_text(&expecting(statistic).to_string(), &[]).notices.join("\n");
     assert!(notices("p0.99").contains(&format!("{DID_YOU_MEAN} `get.latency.p99`")));
     assert!(!notices("p1").contains(DID_YOU_MEAN));
@@ -186,7 +186,10 @@ fn objects_are_values_of_an_axis() {
     let set = [("cluster.anti_entropy", r#"{"every":"5s"}"#), ("clients.0.mix", r#"{"get":95,"update":5}"#)];
     let (second, wanted) = (&sweep.settings[1], load_text(&with_keys(&json!(9)), &set).base);
     assert!(second.spec.cluster == wanted.cluster && second.spec.clients == wanted.clients);
-    assert_eq!(second.values.iter().map(|at| at.value.label()).collect::<Vec<_>>(), ["every 5s", "get 95 update 5"]);
+    assert_eq!(
+        second.values.iter().map(|point| point.value.label()).collect::<Vec<_>>(),
+        ["every 5s", "get 95 update 5"]
+    );
 }
 
 #[test]
@@ -201,7 +204,10 @@ fn axes_take_values_as_they_are_typed_and_paths_that_end_alike() {
     let digest = |row: usize| &runs[row]["digest"];
     assert_ne!(digest(0), digest(1));
     let file = load_text(&with_keys(&json!(9)), &[("sweep.axes", r#"{"r":[1],"clients.users.r":[2]}"#)]);
-    assert_eq!(file.settings[0].values.iter().map(|at| &at.axis).collect::<Vec<_>>(), ["replication_r", "users_r"]);
+    assert_eq!(
+        file.settings[0].values.iter().map(|point| &point.axis).collect::<Vec<_>>(),
+        ["replication_r", "users_r"]
+    );
 }
 
 #[test]
@@ -246,11 +252,11 @@ fn what_has_one_clear_meaning_gives_the_scenario_of_its_long_form() {
         ),
         ("expect", r#"["no_stale_reads"]"#, r#"["stale.reads = 0"]"#),
     ] {
-        let [got, wanted] = [short, long].map(|value| load_text(TWO_REGIONS, &[(path, value)]).base);
-        assert!(got == wanted, "{short}");
+        let [actual, expected] = [short, long].map(|value| load_text(TWO_REGIONS, &[(path, value)]).base);
+        assert!(actual == expected, "{short}");
     }
-    let said = |name| errors(&serde_json::from_str(&TWO_REGIONS.replace("per_region", name)).unwrap());
-    assert!(said("per_regoin").contains("per_region") && said("dc3").contains("unknown region \"dc3\""));
+    let errors_for = |name| errors(&serde_json::from_str(&TWO_REGIONS.replace("per_region", name)).unwrap());
+    assert!(errors_for("per_regoin").contains("per_region") && errors_for("dc3").contains("unknown region \"dc3\""));
 }
 
 #[test]
@@ -271,13 +277,13 @@ fn a_released_sweep_that_skipped_a_local_level_replays_as_it_ran() {
 #[test]
 fn no_fragment_is_offered_for_a_share_that_it_might_change() {
     for group in [json!({ "read_ratio": 0.8, "mix": { "get": 1, "put": 1 } }), json!({ "reads": 3, "writes": 1 })] {
-        let said = errors(&scenario(&json!({}), &group));
+        let message = errors(&scenario(&json!({}), &group));
         assert!(
-            said.contains("weights")
-                && said.contains("`mix`")
-                && !said.contains("write `")
-                && !said.contains(DID_YOU_MEAN),
-            "{said}"
+            message.contains("weights")
+                && message.contains("`mix`")
+                && !message.contains("write `")
+                && !message.contains(DID_YOU_MEAN),
+            "{message}"
         );
     }
     assert!(!errors(&scenario(&json!({}), &json!({ "reads": 80, "writes": 20 }))).contains("`w`"));
@@ -287,7 +293,7 @@ fn no_fragment_is_offered_for_a_share_that_it_might_change() {
 fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
     let part = |n: Json, chaos: Json| json!({ "cluster": { "replication": { "n": n } }, "chaos": chaos });
     let cuts = json!({ "cut": { "for": "1s" }, "wipe": {}, "pause": "off" });
-    for (mut base, mut own, set) in [
+    for (mut base, mut child, set) in [
         (
             part(json!({ "per_region": { "dc1": 3, "dc2": 2 } }), cuts.clone()),
             part(json!({ "dc2": 1 }), json!({ "faults": ["pause"] })),
@@ -300,9 +306,9 @@ fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
         ),
         (part(json!({ "dc1": 3, "dc2": 2 }), cuts), json!({}), " --set n.dc2=1 --set chaos.faults=pause"),
     ] {
-        (base["extends"], own["extends"]) = ("first.json".into(), "base.json".into());
+        (base["extends"], child["extends"]) = ("first.json".into(), "base.json".into());
         let folder =
-            folder(&[("first.json", TWO_REGIONS), ("base.json", &base.to_string()), ("a.json", &own.to_string())]);
+            folder(&[("first.json", TWO_REGIONS), ("base.json", &base.to_string()), ("a.json", &child.to_string())]);
         let expanded = String::from_utf8(folder.run(&format!("validate --expand a.json{set}")).stdout).unwrap();
         let wanted = [("n", r#"{"per_region":{"dc1":3,"dc2":1}}"#), ("chaos", r#"["pause"]"#)];
         assert!(load_text(&expanded, &[]).base == load_text(TWO_REGIONS, &wanted).base, "{expanded}");
@@ -329,6 +335,6 @@ fn a_list_of_faults_drops_no_fields_of_its_own_file() {
     file["chaos"]["faults"] = json!(["crash"]);
     assert!(relisted == load_text(&file.to_string(), &[]).base);
     file["chaos"] = json!({ "cut": {}, "crash": { "every": "often" } });
-    let own = r#"{ "extends": "base.json", "chaos": { "faults": ["crash"] } }"#;
-    folder(&[("base.json", &file.to_string()), ("a.json", own)]).refused("validate a.json", 2, "base.json:1:");
+    let child = r#"{ "extends": "base.json", "chaos": { "faults": ["crash"] } }"#;
+    folder(&[("base.json", &file.to_string()), ("a.json", child)]).refused("validate a.json", 2, "base.json:1:");
 }

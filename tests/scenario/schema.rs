@@ -1,5 +1,4 @@
-//! The format as a whole: every example loads in every setting, and the schema says what the
-//! reference says.
+//! Tests the scenario format: every example loads in every setting, and the schema and manual match the code.
 
 use std::path::PathBuf;
 
@@ -12,7 +11,7 @@ use serde_json::Value;
 
 use crate::common::{assert_only_error, assert_terms, json_files_below, load_file};
 
-/// The examples of the project, with those of the ledger.
+/// Returns the shipped scenarios, including those in subfolders such as the ledger.
 fn examples() -> Vec<PathBuf> {
     let found = json_files_below("scenarios");
     assert!(found.len() > 60, "{} files are shipped", found.len());
@@ -40,20 +39,20 @@ fn the_smallest_file_has_the_numbers_of_the_paper() {
 #[test]
 #[ignore = "slow"]
 fn every_example_loads_in_every_setting_and_needs_no_more_memory_than_is_allowed() {
-    let mut wrong = String::new();
+    let mut problems = String::new();
     for file in examples() {
         let disk = Disk::open(file.to_str().expect("the path is text")).expect("the example is readable");
         match load(&disk, &[]) {
             Ok(loaded) => {
                 assert!(!loaded.settings.is_empty(), "{file:?} has a setting");
                 loaded.settings.iter().filter(|setting| setting.needs.bytes > needs::ALLOWED).for_each(|setting| {
-                    wrong.push_str(&setting.needs.said);
+                    problems.push_str(&setting.needs.said);
                 });
             }
-            Err(errors) => wrong.push_str(&errors.to_string()),
+            Err(errors) => problems.push_str(&errors.to_string()),
         }
     }
-    assert_eq!(wrong, "", "the examples are free of errors");
+    assert_eq!(problems, "", "the examples are free of errors");
 }
 
 #[test]
@@ -91,7 +90,7 @@ fn the_value_of_a_set_option_is_parsed_as_json_or_else_as_text() {
     assert_only_error(&errors.to_string(), location, &[r#""2x""#, "0", "4294967295"]);
 }
 
-/// Every object of the schema, with a name for messages.
+/// Collects every object schema, with its path for messages.
 fn objects<'a>(schema: &'a Value, name: &str, found: &mut Vec<(String, &'a Value)>) {
     match schema {
         Value::Object(map) => {
@@ -103,7 +102,7 @@ fn objects<'a>(schema: &'a Value, name: &str, found: &mut Vec<(String, &'a Value
             }
         }
         Value::Array(list) => {
-            list.iter().enumerate().for_each(|(at, value)| objects(value, &format!("{name}/{at}"), found))
+            list.iter().enumerate().for_each(|(index, value)| objects(value, &format!("{name}/{index}"), found))
         }
         _ => {}
     }

@@ -1,4 +1,4 @@
-//! A short form means what its long form means.
+//! Tests that the short forms of scenario fields, overrides and axes are equivalent to their long forms.
 
 use serde_json::{Value as Json, json};
 
@@ -7,7 +7,7 @@ use crate::common::{
     summary_notices,
 };
 
-/// One scenario in its short and in its long spelling.
+/// Generates one scenario in its short and its long form.
 fn spellings(dice: &mut Dice) -> [Json; 2] {
     let nodes = dice.pick(&[json!("n2"), json!(["n1", "n3"]), json!("rack:r1")]);
     let mut actions =
@@ -50,10 +50,10 @@ fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
     ];
     for number in 0..48 {
         let ([short, long], sets) = (spellings(&mut Dice::new(number)), overrides[number as usize % overrides.len()]);
-        let of = |file: &Json, set| (load_text(&file.to_string(), &[set]).base, digest_of(file, &[set]));
-        let wanted = of(&long, sets[1]);
+        let spec_and_digest = |file: &Json, set| (load_text(&file.to_string(), &[set]).base, digest_of(file, &[set]));
+        let expected = spec_and_digest(&long, sets[1]);
         for (file, set) in [(&short, sets[0]), (&short, sets[1]), (&long, sets[0])] {
-            assert!(of(file, set) == wanted, "{file} with {set:?}");
+            assert!(spec_and_digest(file, set) == expected, "{file} with {set:?}");
         }
     }
 }

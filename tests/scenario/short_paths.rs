@@ -1,4 +1,4 @@
-//! Paths may omit `cluster.` and `cluster.replication.`, and a guess at a mechanism gets the exact fix.
+//! Tests that paths may omit `cluster.` and `cluster.replication.`, and that a guessed field name gets the exact fix.
 
 use dynamo_sim::Scenario;
 use serde_json::{Value as Json, json};

@@ -1,4 +1,4 @@
-//! Advice about the steps of a script.
+//! Tests that the advice about script steps resolves the problem that it reports.
 
 use crate::common::advice::{assert_cured, run};
 

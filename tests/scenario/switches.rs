@@ -1,11 +1,11 @@
-//! `on` keeps the settings of a mechanism, except in version 1 files and in what earlier releases stored.
+//! Tests that `on` keeps the settings of a mechanism, except in version 1 files and in results of earlier releases.
 
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, copy, folder, load_text, released};
 
-/// Has `switch.json`, which runs anti-entropy every 100 ms and has an axis `on`, `off` for it, and `child.json`, which
-/// extends that file with `on`. The other entries are results of version 0.13.
+/// Returns a folder with `switch.json`, which runs anti-entropy every 100 ms and has an axis `on`, `off` for it, and
+/// `child.json`, which extends that file with `on`. The other entries are results of version 0.13.
 fn samples() -> Folder {
     let folder = folder(&[]);
     copy(&released("0.13-repair"), folder.path());

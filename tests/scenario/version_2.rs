@@ -1,4 +1,4 @@
-//! Version 2 of the scenario is version 1 with three other defaults.
+//! Tests version 2 of the scenario format, which differs from version 1 in three defaults.
 
 use dynamo_sim::Scenario;
 use dynamo_sim::scenario::decode::Decode;
@@ -109,7 +109,7 @@ fn an_encoded_scenario_is_of_version_1_with_the_defaults_written_out() {
     assert!(encoded(&[("store", "cassandra-4.1")])["cluster"]["versioning"].to_string().contains("last_write_wins"));
 }
 
-/// A file that sets only nodes, regions, clients and delays, and the greatest P99 of its delays in milliseconds.
+/// Generates a scenario that sets only nodes, regions, clients and delays. Also returns its largest P99 delay in ms.
 fn healthy(number: u64) -> (Json, f64) {
     let mut dice = Dice::new(number);
     let regions = dice.between(1, 3);
@@ -140,14 +140,14 @@ fn healthy(number: u64) -> (Json, f64) {
 #[test]
 #[ignore = "slow"]
 fn drawn_files_have_the_digests_of_version_1_with_the_defaults_written_out() {
-    for (mut second, p99) in (0..30).map(healthy) {
-        (second["duration"], second["script"]) = (json!("1s"), json!([{ "at": "100ms", "crash": "n1" }]));
-        let mut first = second.clone();
-        (first["version"], first["cluster"]["versioning"]) = (json!(1), json!("dotted"));
-        first["cluster"]["coordination"]["peer_timeout"] =
+    for (mut version_2, p99) in (0..30).map(healthy) {
+        (version_2["duration"], version_2["script"]) = (json!("1s"), json!([{ "at": "100ms", "crash": "n1" }]));
+        let mut version_1 = version_2.clone();
+        (version_1["version"], version_1["cluster"]["versioning"]) = (json!(1), json!("dotted"));
+        version_1["cluster"]["coordination"]["peer_timeout"] =
             json!(format!("{}ms", (p99 * 4.0 / 50.0).ceil().max(2.0) * 50.0));
         for set in [&[][..], &[("w", "3"), ("cluster.versioning.vector_clock.max_entries", "2")]] {
-            assert_eq!(digest_of(&first, set), digest_of(&second, set), "{second}");
+            assert_eq!(digest_of(&version_1, set), digest_of(&version_2, set), "{version_2}");
         }
     }
 }
@@ -160,9 +160,9 @@ fn drawn_healthy_clusters_lose_no_write_and_have_hardly_any_stale_reads() {
     for (file, _) in (0..clusters).map(healthy) {
         let run = Scenario::from_text(&file.to_string()).unwrap().run().unwrap();
         let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
-        let of = |metric: &str| summary["metrics"][metric].as_f64();
-        assert_eq!((of("lost.writes"), of("masked.writes").unwrap_or(0.0)), (Some(0.0), 0.0), "{file}");
-        (stale, reads) = (stale + of("stale.reads").unwrap(), reads + of("get.count").unwrap());
+        let value = |metric: &str| summary["metrics"][metric].as_f64();
+        assert_eq!((value("lost.writes"), value("masked.writes").unwrap_or(0.0)), (Some(0.0), 0.0), "{file}");
+        (stale, reads) = (stale + value("stale.reads").unwrap(), reads + value("get.count").unwrap());
     }
     assert!(reads > 500.0 * clusters as f64 && stale <= reads * 1e-4, "{stale} of {reads} reads were stale");
 }

@@ -1,4 +1,4 @@
-//! One table in random dialects gives the same run.
+//! Tests that a table gives the same run in any CSV dialect, unit and encoding.
 
 use std::io::Write;
 
@@ -8,7 +8,7 @@ use proptest::sample::select;
 
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, run_of};
 
-/// A cell of a table before it is spelled.
+/// A table cell, independent of the dialect.
 #[derive(Clone, Debug)]
 enum Cell {
     Text(String),
@@ -23,9 +23,9 @@ struct Dialect {
     separator: u8,
     quotes_all: bool,
     has_decimal_comma: bool,
-    /// Its name and its microseconds.
+    /// The unit's name and its length in microseconds.
     unit: (&'static str, f64),
-    /// `None` puts the unit into each cell.
+    /// A heading template with `N` for the name and `U` for the unit. `None` puts the unit into each cell.
     heading: Option<&'static str>,
     has_exponents: bool,
     missing: &'static str,
@@ -73,7 +73,7 @@ impl Dialect {
             Cell::Missing => self.missing.into(),
             Cell::Microseconds(us) => {
                 let amount = f64::from(*us) / self.unit.1;
-                // With exactly three decimals, a comma would have two readings.
+                // With exactly three decimals, a comma would be ambiguous.
                 let number = if self.has_exponents { format!("{amount:.18e}") } else { format!("{amount:.6}") };
                 let number = if self.has_decimal_comma { number.replace('.', ",") } else { number };
                 if self.heading.is_some() { number } else { format!("{number} {}", self.unit.0) }
@@ -105,21 +105,21 @@ impl Dialect {
     }
 }
 
-/// Each kind of table with these rising values: its scenario, its cells, and the clean text of the same.
+/// Builds each kind of table from the ascending values `us`, and returns its scenario, cells and canonical text.
 fn tables(us: &[u32], keys: &[String]) -> [(&'static str, Vec<Vec<Cell>>, String); 4] {
     use Cell::{Heading, Microseconds, Missing};
     let text = |text: &str| Cell::Text(text.into());
-    let below =
+    let with_header =
         |header: Vec<Cell>, rows: &mut dyn Iterator<Item = Vec<Cell>>| std::iter::once(header).chain(rows).collect();
-    let samples = below(vec![Heading("latency")], &mut us.iter().map(|us| vec![Microseconds(*us)]));
+    let samples = with_header(vec![Heading("latency")], &mut us.iter().map(|us| vec![Microseconds(*us)]));
     let fractions = ["0", "10%", "50%", "p90", "99%", "1"].iter().zip(us);
-    let quantiles = below(
+    let quantiles = with_header(
         vec![text("quantile"), Heading("value")],
-        &mut fractions.map(|(at, us)| vec![text(at), Microseconds(*us)]),
+        &mut fractions.map(|(quantile, us)| vec![text(quantile), Microseconds(*us)]),
     );
-    let points = [0.0, 0.1, 0.5, 0.9, 0.99, 1.0].iter().zip(us).map(|(at, us)| format!("{at},{us}us\n"));
+    let points = [0.0, 0.1, 0.5, 0.9, 0.99, 1.0].iter().zip(us).map(|(quantile, us)| format!("{quantile},{us}us\n"));
     let operations = us.iter().zip(keys);
-    let trace = below(
+    let trace = with_header(
         vec![Heading("at"), text("op"), text("key")],
         &mut operations.clone().map(|(us, key)| vec![Microseconds(*us), text("get"), text(key)]),
     );
@@ -152,7 +152,7 @@ proptest! {
         us.sort_unstable();
         let (scenario, rows, clean) = &tables(&us, &keys)[kind];
         let written = dialect.write(rows);
-        let shown = String::from_utf8_lossy(&written).into_owned();
-        prop_assert!(run_of(scenario, written) == run_of(scenario, clean.as_str()), "{shown}");
+        let text = String::from_utf8_lossy(&written).into_owned();
+        prop_assert!(run_of(scenario, written) == run_of(scenario, clean.as_str()), "{text}");
     }
 }

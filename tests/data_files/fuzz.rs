@@ -1,7 +1,7 @@
-//! No input makes a reader panic. Valid inputs are damaged at random; those that are still read are damaged further.
+//! Fuzzes the file parsers for panics. Valid inputs are mutated at random, and accepted mutants are mutated further.
 //!
-//! Each reader gets the same few thousand inputs in every `cargo test`. `scripts/fuzz-readers.sh` sets `FUZZ_SECONDS` and
-//! `FUZZ_SEED` for others.
+//! Each parser gets the same few thousand inputs in every `cargo test`. `scripts/fuzz-readers.sh` sets `FUZZ_SECONDS`
+//! and `FUZZ_SEED` to try others.
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +18,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use crate::common::data_files::{QUANTILES, ROUND_TRIPS, SAMPLES, TRACE, fixture_file};
 use crate::common::{entries, read};
 
-/// What is inserted, separated by `¦`.
+/// The fragments that mutations insert, separated by `¦`.
 const PIECES: &str = ",¦;¦\t¦|¦ ¦\n¦\r¦\"¦'¦#¦//¦#_¦##Inf¦\\¦\\u¦{¦}¦[¦]¦(¦)¦:¦-¦+¦.¦_¦/¦%¦e¦e-999¦E99¦0¦1,500¦1.500¦\
     99999999999999999999999999999999999999999¦18446744073709551615¦9223372036854775807¦µs¦ms¦m¦min¦d¦kB¦Mb¦bps¦ per ¦ in ¦\
     NaN¦nil¦Total¦sep=¦\u{feff}¦\u{a0}¦５¦−¦ß¦𝄞¦:fail¦:cas¦2026-05-01¦1/2/2026 ¦10:00:00¦Z¦Tag=a,¦london¦\0";
@@ -54,7 +54,7 @@ impl Fuzzer {
     }
 }
 
-/// Feeds a reader, which says whether it has accepted an input.
+/// Fuzzes a parser with mutations of `seeds`. `accepts` runs it and returns whether it accepted the input.
 #[expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "a script says how long to try")]
 fn fuzz(name: &str, seeds: &[Vec<u8>], inputs: usize, accepts: impl Fn(&[u8]) -> bool) {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
@@ -119,16 +119,16 @@ fn fuzzed_quantities_cause_no_panic_and_round_trip_if_they_parse() {
         "-1.5ms|1h 30min|2 days 00:01:30,5|1 234,5e-3 µs|2k ops/s|100Mbps|1.5 GiB per hour|4KB|99.9%|1e3..0xff|95.5deg";
     fuzz("quantities", &seeds.split('|').map(Vec::from).collect::<Vec<_>>(), 10_000, |bytes| {
         let text = serde_json::Value::from(String::from_utf8_lossy(bytes));
-        // What is read must be written so that it is read as the same.
+        // A value that parses must survive encoding and parsing again.
         fn is_read<T: dynamo_sim::scenario::decode::Decode + std::fmt::Debug>(text: &serde_json::Value) -> bool {
             decoded::<T>(text)
                 .inspect(|value| assert_eq!(decoded::<T>(&value.encode()).as_ref(), Some(value)))
                 .is_some()
         }
-        let loosely = decoded::<Rate>(&text).is_some() | decoded::<Fraction>(&text).is_some();
+        let parsed = decoded::<Rate>(&text).is_some() | decoded::<Fraction>(&text).is_some();
         let kinds =
             [is_read::<SignedSpan>, is_read::<Size>, is_read::<Throughput>, is_read::<Seeds>, is_read::<Position>];
-        kinds.iter().fold(loosely, |any, is_read| any | is_read(&text))
+        kinds.iter().fold(parsed, |any, is_read| any | is_read(&text))
     });
 }
 
@@ -170,7 +170,7 @@ fn fuzzed_hdr_histogram_logs_cause_no_panic() {
         r#"{ "samples": { "file": "data" } }"#,
         r#"{ "scaled": { "by": 1, "of": { "samples": { "file": "data" } } } }"#,
     ));
-    // Damage to the text mostly ends at the checksum, so histograms are also damaged before they are encoded.
+    // Mutations of the text mostly fail the checksum, so histograms are also mutated before they are encoded.
     fuzz("histogram logs", &seeds, 3_000, |bytes| match bytes.first() {
         Some(b'#') => is_read(&spec, bytes),
         _ => is_read(&spec, format!("0.0,1.0,1.0,{}\n0.0,1.0,1.0,{}\n", base64(bytes), base64(&seeds[0])).as_bytes()),

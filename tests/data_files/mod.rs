@@ -1,4 +1,4 @@
-//! Data files that scenarios refer to, in the formats and dialects of other tools.
+//! Tests the parsing of data files that scenarios refer to, in the formats and dialects of other tools.
 
 mod csv_dialects;
 mod fuzz;

@@ -1,4 +1,4 @@
-//! A distribution from the percentiles of a dashboard.
+//! Tests distributions that are given by percentiles, such as those of a dashboard.
 
 use dynamo_sim::kernel::dist::Dist;
 use serde_json::{Value as Json, json};
@@ -25,12 +25,12 @@ fn a_million_draws_exceed_each_percentile_as_often_as_it_says() {
     let sampler = dist(dashboard()).compile();
     let mut dice = Dice::new(1);
     let mut half = || dice.between(0, u32::MAX.into());
-    let draws: Vec<_> = (0..1_000_000).map(|_| sampler.sample(half() << 32 | half())).collect();
-    for (ns, share) in [(800_000, 0.5_f64), (9_000_000, 0.01), (35_000_000, 0.001)] {
-        let above = draws.iter().filter(|draw| **draw > ns).count() as f64 / 1e6;
-        assert!((above - share).abs() < 4.0 * (share * (1.0 - share) / 1e6).sqrt(), "{above} above {ns} ns");
+    let samples: Vec<_> = (0..1_000_000).map(|_| sampler.sample(half() << 32 | half())).collect();
+    for (ns, fraction) in [(800_000, 0.5_f64), (9_000_000, 0.01), (35_000_000, 0.001)] {
+        let above = samples.iter().filter(|sample| **sample > ns).count() as f64 / 1e6;
+        assert!((above - fraction).abs() < 4.0 * (fraction * (1.0 - fraction) / 1e6).sqrt(), "{above} above {ns} ns");
     }
-    assert_eq!(draws.iter().max(), Some(&70_000_000));
+    assert_eq!(samples.iter().max(), Some(&70_000_000));
 }
 
 #[test]
@@ -59,8 +59,8 @@ fn each_spelling_of_a_percentile_means_the_same_in_a_file_and_in_a_path() {
 
 #[test]
 fn percentiles_that_give_no_distribution_are_refused() {
-    let place = measurement_files();
-    for (percentiles, words) in [
+    let folder = measurement_files();
+    for (percentiles, message) in [
         (json!({ "p50": "1ms", "max": "2ms" }), "at least two"),
         (json!({ "p95": "1ms", "p99": "2ms" }), "at or below P50"),
         (json!({ "p50": "3ms", "p99": "2ms" }), "less than `p50`"),
@@ -72,8 +72,8 @@ fn percentiles_that_give_no_distribution_are_refused() {
         (json!({ "p0.5": "1ms", "p0.99": "2ms" }), "per cent"),
         (json!({ "mean": "1ms", "p99": "2ms" }), "not a percentile"),
     ] {
-        place.write("x.json", file(json!({ "percentiles": percentiles })));
-        place.refused("validate x.json", 2, words);
+        folder.write("x.json", file(json!({ "percentiles": percentiles })));
+        folder.refused("validate x.json", 2, message);
     }
 }
 
@@ -90,21 +90,21 @@ fn a_straight_line_to_a_far_maximum_gets_a_warning_without_a_median_too() {
     run_text(&file(json!({ "quantiles": { "points": points } })), &[]).must_say("from P99 to P100");
 }
 
-/// `smooth.json` has the lognormal pieces, computed by another program.
+/// `smooth.json` has the piecewise lognormal distribution, computed by another program.
 #[test]
 #[ignore = "slow"]
 fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
-    let place = measurement_files();
-    let screen = place.exits("validate sla.json", 0, &["straight line from P50 to P99"]);
-    let mut mine = place.json("mine.json");
-    for (access, rest) in ["read", "write"].into_iter().zip(screen.split("Write ").skip(1)) {
+    let folder = measurement_files();
+    let output = folder.exits("validate sla.json", 0, &["straight line from P50 to P99"]);
+    let mut mine = folder.json("mine.json");
+    for (access, rest) in ["read", "write"].into_iter().zip(output.split("Write ").skip(1)) {
         let mut values = serde_json::Deserializer::from_str(rest).into_iter::<Json>();
         mine["cluster"]["storage"][access] = values.next().unwrap().unwrap();
     }
-    place.write("mine.json", mine.to_string());
+    folder.write("mine.json", mine.to_string());
     let [ours, smooth] = ["sla", "smooth"].map(|name| {
-        assert!(!place.exits(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight"));
-        place.json(&format!("{name}/summary.json"))["metrics"]["get.latency.p99_ms"].as_f64().unwrap()
+        assert!(!folder.exits(&format!("run {name}.json --set expect=[] -o {name}"), 0, &[]).contains("straight"));
+        folder.json(&format!("{name}/summary.json"))["metrics"]["get.latency.p99_ms"].as_f64().unwrap()
     });
     assert!((ours / smooth - 1.0).abs() < 0.03, "{ours} and {smooth}");
 }
@@ -112,10 +112,10 @@ fn a_wide_straight_piece_gets_the_text_that_gives_the_smooth_curve() {
 #[test]
 #[ignore = "slow"]
 fn predict_fit_and_axes_take_percentiles() {
-    let place = measurement_files();
-    place.write("x.json", file(json!({ "percentiles": dashboard() })));
-    place.ok("predict x.json");
-    place.ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
-    assert!(!place.exits("validate fitted.json", 0, &[]).contains("straight"));
-    place.exits("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
+    let folder = measurement_files();
+    folder.write("x.json", file(json!({ "percentiles": dashboard() })));
+    folder.ok("predict x.json");
+    folder.ok("fit x.json --measured ycsb-without-a-median.txt --free storage --samples 4000 -o fitted.json");
+    assert!(!folder.exits("validate fitted.json", 0, &[]).contains("straight"));
+    folder.exits("sweep x.json --axis cluster.storage.read.percentiles.p99.9=35ms,90ms --seeds 2", 0, &["p999"]);
 }

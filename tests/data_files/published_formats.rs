@@ -1,4 +1,4 @@
-//! Traces, round trips and percentiles in the formats in which they are published.
+//! Tests that traces, round-trip times and percentiles are read in the formats in which they are published.
 
 use dynamo_sim::{Scenario, Status};
 
@@ -98,7 +98,7 @@ fn rows_that_wait_for_their_client_get_a_notice_and_may_overlap() {
         assert_eq!(text.contains("trace_overlaps"), waits, "{text}");
     }
     assert_eq!(number(&overlapping, &trace(2), "get.latency.max"), 2.0 * (5.0 + 1.0));
-    // Each put knows the one before it, so it replaces it.
+    // Each put has seen the previous one, so it replaces it.
     let puts = "at_ms,op,key,client\n0,put,a,c\n100,put,a,c\n200,put,a,c\n300,get,a,c\n";
     assert_eq!(["siblings.max", "lost.writes"].map(|metric| number(&overlapping, puts, metric)), [1.0, 0.0]);
 }
@@ -136,7 +136,7 @@ fn the_first_recorded_size_of_a_key_is_that_of_its_initial_value() {
     }
 }
 
-/// A session has a row every 40 ms, so a pause of 1 s holds up 25 of its 125 rows, though the median takes 2 ms.
+/// A session has a row every 40 ms, so a pause of 1 s delays 25 of its 125 rows, although the median latency is 2 ms.
 #[test]
 fn rows_that_wait_behind_a_stalled_one_get_a_warning() {
     let rows = String::from_iter((0..125).map(|row| format!("{},get,k{row},ann\n", 40 * row)));

@@ -1,4 +1,4 @@
-//! Tables of delays between regions.
+//! Tests how tables of inter-region delays are recognized as one-way or round-trip times.
 
 use crate::common::measurement_files;
 
@@ -13,15 +13,15 @@ fn one_way_delays_are_not_halved() {
         ("# ping times; halve for one way\nms,east,west\neast,,40\nwest,40,\n", 1),
         ("from,to,one_way_ms,rtt_ms\neast,west,20,40\n", 1),
     ] {
-        let place = measurement_files();
-        place.write("one-way-delays.csv", table);
-        place.exits("run one-way-delays.json", status, &[if status == 0 { "80 ms" } else { "40 ms" }]);
+        let folder = measurement_files();
+        folder.write("one-way-delays.csv", table);
+        folder.exits("run one-way-delays.json", status, &[if status == 0 { "80 ms" } else { "40 ms" }]);
     }
 }
 
 #[test]
 fn titles_that_mention_both_kinds_are_resolved_or_reported() {
-    let place = measurement_files();
+    let folder = measurement_files();
     for (title, column, is_one_way, is_ambiguous) in [
         ("One-way delays in ms (half the round trip)", "latency_ms", true, false),
         ("One-way delays, not round trips", "latency_ms", true, false),
@@ -32,9 +32,9 @@ fn titles_that_mention_both_kinds_are_resolved_or_reported() {
         ("RTT and one way", "one_way_ms", true, false),
         ("One way and RTT", "rtt_ms", false, false),
     ] {
-        place.write("one-way-delays.csv", format!("# {title}\nfrom,to,{column}\neast,west,40\nwest,east,40\n"));
+        folder.write("one-way-delays.csv", format!("# {title}\nfrom,to,{column}\neast,west,40\nwest,east,40\n"));
         let (status, latency) = if is_one_way { (0, "80 ms") } else { (1, "40 ms") };
-        let output = place.exits("run one-way-delays.json", status, &[latency]);
+        let output = folder.exits("run one-way-delays.json", status, &[latency]);
         assert_eq!(output.contains("`one_way`"), is_ambiguous, "{title}: {output}");
     }
 }

@@ -1,4 +1,4 @@
-//! Round trips, samples, histogram logs and traces from other tools.
+//! Tests the parsing of round-trip tables, samples, histogram logs and traces from other tools.
 
 use dynamo_sim::scenario::source::Source;
 
@@ -6,14 +6,15 @@ use crate::common::data_files::{ROUND_TRIPS, SAMPLES, TRACE, fixture_file, run_o
 use crate::common::{assert_terms, config_of, folder};
 
 fn notices(scenario: &str, data: impl Into<Vec<u8>>) -> String {
-    let all = with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
-    all.into_iter()
+    let all_notices = with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")).notices;
+    all_notices
+        .into_iter()
         .filter(|notice| notice.contains(": data: ") || notice.contains(".trace: "))
         .collect::<Vec<_>>()
         .join("\n")
 }
 
-/// Milliseconds and key of each operation of the run.
+/// Returns the time in milliseconds and the key of each trace operation. A looped trace gives two rounds.
 fn operations(scenario: &str, data: impl Into<Vec<u8>>) -> Vec<(f64, String)> {
     let config = config_of(&with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);
     let dynamo_sim::workload::config::Arrival::Trace(trace) = &config.groups[0].arrival else { panic!("a trace") };
@@ -40,8 +41,8 @@ fn a_triangular_latency_matrix_is_mirrored_and_a_duplicate_column_refused() {
     let whole = "ms,london,tokyo,sydney\nlondon,,212.5,262.25\ntokyo,212.5,,105.4\nsydney,262.25,105.4,\n";
     assert!(run_of(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")) == run_of(ROUND_TRIPS, whole));
     assert_terms(&notices(ROUND_TRIPS, fixture_file("rtt-half-zeros.csv")), &["opposite", "3"]);
-    let said = with_data(ROUND_TRIPS, fixture_file("rtt-column-twice.csv")).expect_err("which one counts?");
-    assert_terms(&said, &["data:1:", "column", "\"tokyo\""]);
+    let error = with_data(ROUND_TRIPS, fixture_file("rtt-column-twice.csv")).expect_err("which one counts?");
+    assert_terms(&error, &["data:1:", "column", "\"tokyo\""]);
 }
 
 #[test]
@@ -59,8 +60,8 @@ fn messy_sample_files_give_the_values_of_the_clean_one() {
 
 #[test]
 fn a_log_in_microseconds_gets_a_notice_until_it_is_scaled() {
-    let said = notices(SAMPLES, fixture_file("ycsb-shaped-2ms.hdr"));
-    assert_terms(&said, &["microseconds", "YCSB", r#"{"scaled": {"by": 1000"#]);
+    let notice = notices(SAMPLES, fixture_file("ycsb-shaped-2ms.hdr"));
+    assert_terms(&notice, &["microseconds", "YCSB", r#"{"scaled": {"by": 1000"#]);
     let scaled = r#"{ "scaled": { "by": 1000, "of": { "samples": { "file": "data" } } } }"#;
     let scaled = SAMPLES.replace(r#"{ "samples": { "file": "data" } }"#, scaled);
     assert_eq!(notices(&scaled, fixture_file("ycsb-shaped-2ms.hdr")), "");
@@ -73,20 +74,20 @@ fn a_trace_with_dates_begins_at_its_first_row() {
         assert_eq!(operations(TRACE, fixture_file(name)), at(&[0.0, 250.0]), "{name}");
         assert!(notices(TRACE, fixture_file(name)).contains("first row"), "{name}");
     }
-    let with = |fields: &str| {
+    let operations_with = |fields: &str| {
         operations(&TRACE.replace("\"data\"", &format!("\"data\", {fields}")), fixture_file("trace-iso.csv"))
     };
-    assert_eq!(with(r#""offset": "-100ms""#), at(&[150.0]));
-    assert_eq!(with(r#""offset": "-1777629599.9s""#), at(&[100.0, 350.0]));
-    assert_eq!(with(r#""loop": "400ms", "speed": 2"#), at(&[0.0, 125.0, 200.0, 325.0]));
+    assert_eq!(operations_with(r#""offset": "-100ms""#), at(&[150.0]));
+    assert_eq!(operations_with(r#""offset": "-1777629599.9s""#), at(&[100.0, 350.0]));
+    assert_eq!(operations_with(r#""loop": "400ms", "speed": 2"#), at(&[0.0, 125.0, 200.0, 325.0]));
     let later = TRACE.replace("\"arrival\"", "\"start\": \"500ms\", \"arrival\"");
     assert_eq!(operations(&later, fixture_file("trace-iso.csv")), at(&[500.0, 750.0]));
 }
 
 #[test]
 fn a_client_group_without_operations_gets_an_error_or_a_notice() {
-    let said = with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
-    assert_terms(&said.expect_err("nothing runs"), &["clients.users.arrival.trace:", "its 1", "`offset`"]);
+    let result = with_data(&TRACE.replace("\"data\"", "\"data\", \"offset\": \"-1h\""), "at,op,key\n1s,get,a\n");
+    assert_terms(&result.expect_err("nothing runs"), &["clients.users.arrival.trace:", "its 1", "`offset`"]);
     let rare = TRACE.replace(r#"{ "trace": { "file": "data" } }"#, r#"{ "open": { "rate": "1/d" } }"#);
     folder(&[("x.json", &rare)]).exits("run x.json", 0, &["clients users began no operation"]);
 }

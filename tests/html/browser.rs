@@ -1,4 +1,4 @@
-//! Pages as a browser without a network shows them, and the program that makes them.
+//! Helpers that run scripts in generated pages, using headless Chromium without network access.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::folder;
 
-/// The data that a page holds.
+/// Returns the JSON data embedded in a page.
 pub fn data(html: &str) -> Json {
     const BEGIN: &str = "<script type=\"application/json\" id=\"data\">";
     let begin = html.find(BEGIN).expect("a page has data") + BEGIN.len();
@@ -19,11 +19,11 @@ pub fn data(html: &str) -> Json {
 fn browser() -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let names = ["chromium", "chromium-browser", "google-chrome"];
-    let mut places = std::env::split_paths(&path).flat_map(|folder| names.map(|name| folder.join(name)));
-    places.find(|place| place.is_file()).expect("Chromium is in PATH")
+    let mut candidates = std::env::split_paths(&path).flat_map(|folder| names.map(|name| folder.join(name)));
+    candidates.find(|candidate| candidate.is_file()).expect("Chromium is in PATH")
 }
 
-/// Written into a copy of the page before everything else: what goes wrong is kept.
+/// A script that is inserted before all others, and collects errors, warnings, blocked loads and alerts in `wrong`.
 const GUARD: &str = r#"<script>
 window.wrong = [];
 addEventListener("error", (event) => wrong.push(String(event.message)));
@@ -34,21 +34,21 @@ console.warn = console.error;
 window.alert = () => wrong.push("alert");
 </script>"#;
 
-/// A copy of a page that runs the script at its end, and then `tells` the outcome as a text.
-fn copied(html: &str, script: &str, tells: &str) -> String {
+/// Returns a copy of a page that runs `script` at its end, and then `report`, which finds the JSON outcome in `said`.
+fn copied(html: &str, script: &str, report: &str) -> String {
     let script = format!(
         "<script>(async () => {{ let outcome; try {{ outcome = await (async () => {{ {script} }})(); }} catch (error) {{ wrong.push(String(error.stack)); }}\n\
-         const said = JSON.stringify({{ wrong, outcome }}); {tells} }})();</script></body>"
+         const said = JSON.stringify({{ wrong, outcome }}); {report} }})();</script></body>"
     );
     let html = html.replacen("<meta name=\"viewport\"", &format!("{GUARD}<meta name=\"viewport\""), 1);
     let (before, after) = html.rsplit_once("</body>").expect("a page has a body");
     format!("{before}{script}{after}")
 }
 
-/// Leaves nothing in a document but the outcome.
+/// A script that replaces the body of the document with the outcome.
 const SHOW: &str = "document.body.replaceChildren(Object.assign(document.createElement('pre'), { id: 'outcome', textContent: said }));";
 
-/// What the script comes to, run at the end of a copy of the page in a browser without a network.
+/// Runs `script` at the end of a copy of the page, and returns its result.
 pub fn seen(html: &str, script: &str, options: &[&str]) -> Json {
     let folder = folder(&[]);
     outcome(&shown(folder.path(), &copied(html, script, SHOW), options))
@@ -59,26 +59,26 @@ pub fn all_seen(pages: &[String], script: &str) -> Vec<Json> {
     let folder = folder(&[]);
     let mut frames = String::new();
     for (number, html) in pages.iter().enumerate() {
-        let tells = format!("parent.postMessage([{number}, said], '*');");
-        fs::write(folder.path().join(format!("{number}.html")), copied(html, script, &tells))
+        let report = format!("parent.postMessage([{number}, said], '*');");
+        fs::write(folder.path().join(format!("{number}.html")), copied(html, script, &report))
             .expect("it can be written");
         frames.push_str(&format!("<iframe src=\"{number}.html\" width=\"1200\" height=\"900\"></iframe>"));
     }
     let collect = "const all = []; addEventListener('message', ({ data: [number, text] }) => { all[number] = text; \
         if (Object.keys(all).length < COUNT) return; const said = JSON.stringify(all); SHOW });";
     let collect = collect.replace("COUNT", &pages.len().to_string()).replace("SHOW", SHOW);
-    let all = shown(folder.path(), &format!("<!doctype html><body><script>{collect}</script>{frames}</body>"), &[]);
-    let all: Vec<String> = serde_json::from_value(all).expect("a list of texts");
-    all.iter().map(|said| outcome(&serde_json::from_str(said).expect("it is JSON"))).collect()
+    let results = shown(folder.path(), &format!("<!doctype html><body><script>{collect}</script>{frames}</body>"), &[]);
+    let results: Vec<String> = serde_json::from_value(results).expect("a list of texts");
+    results.iter().map(|result| outcome(&serde_json::from_str(result).expect("it is JSON"))).collect()
 }
 
-/// What a script came to, if nothing went wrong.
-fn outcome(said: &Json) -> Json {
-    assert_eq!(said["wrong"], json!([]), "nothing goes wrong");
-    said["outcome"].clone()
+/// Asserts that the page reported no errors, and returns the script's result.
+fn outcome(result: &Json) -> Json {
+    assert_eq!(result["wrong"], json!([]), "nothing goes wrong");
+    result["outcome"].clone()
 }
 
-/// What a document shows in the end.
+/// Loads a document in the browser, and parses the outcome from its final DOM.
 fn shown(folder: &Path, html: &str, options: &[&str]) -> Json {
     let copy = folder.join("copy.html");
     fs::write(&copy, html).expect("it can be written");

@@ -1,4 +1,4 @@
-//! A percentile has one value on the screen, in the Markdown and on the page.
+//! Tests that equally labeled numbers, mainly percentiles, agree in the terminal, Markdown and HTML output.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,7 @@ fn scenarios() -> impl Strategy<Value = String> {
     })
 }
 
-/// Each number of a page after the words around it, in every position of the switches.
+/// Returns each number of a page with its labels, for every position of the latency switches.
 const NUMBERS: &str = r##"
   const all = (selector, root = document) => [...root.querySelectorAll(selector)];
   const found = [];
@@ -46,7 +46,7 @@ const NUMBERS: &str = r##"
   return found;
 "##;
 
-/// Each cell of the tables of a text after the words of its row and column. Numbers end where their headings end.
+/// Returns each table cell of a text with its row and column labels. Numbers are right-aligned with their headings.
 fn numbers(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for table in text.split("\n\n") {
@@ -71,8 +71,9 @@ fn numbers(text: &str) -> Vec<(String, String)> {
                 if is_heading {
                     *heading += &format!(" {op} {cell}");
                 } else {
-                    // Only the details number the settings. Elsewhere they go by their R.
-                    let by_r = ["1", "3"].iter().position(|r| *r == row).map_or(String::new(), |at| at.to_string());
+                    // Only the detailed output numbers the settings. Elsewhere they are identified by R.
+                    let by_r =
+                        ["1", "3"].iter().position(|r| *r == row).map_or(String::new(), |index| index.to_string());
                     let setting = if is_numbered { row } else { &by_r };
                     let phase = phases.iter().find(|(span, _)| span.contains(&end(cell))).map_or("", |(_, name)| name);
                     let words = format!("{phase} {heading} {op} #{setting} {row} {}", cells[0]);
@@ -84,7 +85,7 @@ fn numbers(text: &str) -> Vec<(String, String)> {
     found
 }
 
-/// What some words call a percentile, in one spelling.
+/// Normalizes the labels of a percentile, or returns `None` if they name none.
 fn label(words: &str) -> Option<String> {
     let words = words.to_lowercase().replace(',', "");
     let any = |wanted: &[&str]| words.split(' ').find(|word| wanted.contains(word));
@@ -97,15 +98,15 @@ fn label(words: &str) -> Option<String> {
 #[ignore = "needs Chromium"]
 fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
     let (mut runner, mut texts, mut pages) = (TestRunner::deterministic(), Vec::new(), Vec::new());
-    for more in ["", "--require get.latency.p50<1s", "--show get.latency.p50", ""] {
+    for options in ["", "--require get.latency.p50<1s", "--show get.latency.p50", ""] {
         let scenario = scenarios().new_tree(&mut runner).expect("it can be drawn").current();
-        for command in ["run x.json --set sweep=null".into(), format!("sweep x.json {more}")] {
-            let place = folder(&[("x.json", &scenario)]);
+        for command in ["run x.json --set sweep=null".into(), format!("sweep x.json {options}")] {
+            let dir = folder(&[("x.json", &scenario)]);
             let markdown = format!("{} -o out --format markdown", command.trim_end());
             let views = [&markdown, "report out --text", "report out --text --details"];
-            texts.push(views.map(|view| text(&place.run(view).stdout)));
-            place.ok("report out -o out.html");
-            pages.push(place.read("out.html"));
+            texts.push(views.map(|view| text(&dir.run(view).stdout)));
+            dir.ok("report out -o out.html");
+            pages.push(dir.read("out.html"));
         }
     }
     let mut has_failures = false;
@@ -121,11 +122,12 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
             }
         }
         for (label, values) in &labels {
-            // Screens have three digits.
+            // The terminal shows three significant digits.
             let agrees = |value: f64| value == values[0].1 || (value / values[0].1 - 1.0).abs() <= 0.005;
             assert!(values.iter().all(|(_, value)| agrees(*value)), "{label}: {values:?}\n{}", texts[2]);
         }
-        let everywhere = labels.values().filter(|all| BTreeSet::from_iter(all.iter().map(|one| one.0)).len() == 4);
+        let everywhere =
+            labels.values().filter(|entries| BTreeSet::from_iter(entries.iter().map(|entry| entry.0)).len() == 4);
         assert!(everywhere.count() >= 2, "{labels:?}\n{}", texts[1]);
     }
     assert!(has_failures, "no draw tells the two kinds of percentiles apart");
@@ -134,16 +136,16 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
 #[test]
 #[ignore = "needs Chromium"]
 fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() {
-    let place = folder(&[]);
-    crate::common::copy(&root().join("tests/data/headlines"), place.path());
-    place.ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
-    place.ok("sweep grey.json --seeds 1 -o sweep");
+    let dir = folder(&[]);
+    crate::common::copy(&root().join("tests/data/headlines"), dir.path());
+    dir.ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
+    dir.ok("sweep grey.json --seeds 1 -o sweep");
     let pages = ["run", "sweep"].map(|name| {
-        place.ok(&format!("report {name} -o out.html"));
-        place.read("out.html")
+        dir.ok(&format!("report {name} -o out.html"));
+        dir.read("out.html")
     });
     let script = r#"return document.querySelector('#replicas, .latency-kind').textContent.replaceAll(",", "");"#;
-    let (seen, run) = (all_seen(&pages, script), place.json("run/summary.json"));
+    let (seen, run) = (all_seen(&pages, script), dir.json("run/summary.json"));
     let left = format!("{} keys", run["metrics"]["sync.keys_behind"]);
     assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
     assert_eq!(seen[1], "during the faults");

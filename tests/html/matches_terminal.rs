@@ -1,4 +1,4 @@
-//! The screen of a command, the screen of its reopened results, and its HTML page agree.
+//! Tests that a command's terminal output, `report --text` on its results, and its HTML page agree.
 
 use serde_json::{Value as Json, json};
 
@@ -30,16 +30,16 @@ fn assumed_delays_note(html: &str) -> String {
     note
 }
 
-/// The folder with the results of all commands and their pages, and what each command printed.
+/// Runs all `COMMANDS`, and returns the folder with their results and pages, and the output of each.
 fn results() -> (Folder, [String; 4]) {
     let folder = folder(&[("x.json", SMALL)]);
-    let screens = COMMANDS.map(|(name, command)| {
+    let outputs = COMMANDS.map(|(name, command)| {
         let output = folder.run(&format!("{command} -j 1 -o {name}"));
         assert!([0, 3].contains(&status(&output)), "{command}: {}", text(&output.stderr));
         folder.ok(&format!("report {name} -o {name}.html"));
         text(&output.stdout)
     });
-    (folder, screens)
+    (folder, outputs)
 }
 
 fn fixture(name: &str) -> Folder {
@@ -48,31 +48,31 @@ fn fixture(name: &str) -> Folder {
 
 #[test]
 fn reopened_results_give_the_same_screen_and_the_page_agrees_with_it() {
-    let (folder, screens) = results();
-    for ((name, _), screen) in COMMANDS.iter().zip(&screens) {
-        assert_eq!(*screen, folder.ok(&format!("report {name} --text")));
-        assert_eq!(crate::common::one_line(screen).matches("assumed network delays").count(), 1, "{screen}");
+    let (folder, outputs) = results();
+    for ((name, _), output) in COMMANDS.iter().zip(&outputs) {
+        assert_eq!(*output, folder.ok(&format!("report {name} --text")));
+        assert_eq!(crate::common::one_line(output).matches("assumed network delays").count(), 1, "{output}");
         assumed_delays_note(&folder.read(&format!("{name}.html")));
     }
     let page = data(&folder.read("drills.html"));
-    assert_rows_are_on_screen(page["cases"]["rows"].as_array().expect("a list").iter().map(|row| &row[1]), &screens[3]);
+    assert_rows_are_on_screen(page["cases"]["rows"].as_array().expect("a list").iter().map(|row| &row[1]), &outputs[3]);
     assert_eq!(folder.json("run/summary.json")["origins"]["network.within_region"], "assumed");
     assert!(!folder.ok(&format!("{} --set network.within_region=1ms -o given", COMMANDS[0].1)).contains("assumed"));
 }
 
 #[track_caller]
-fn assert_rows_are_on_screen<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, screen: &str) {
+fn assert_rows_are_on_screen<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, output: &str) {
     assert_eq!(rows.len(), 2);
     for row in rows {
         let cells: Vec<&str> = row.as_array().expect("a list").iter().filter_map(Json::as_str).collect();
-        assert!(screen.lines().any(|line| one_line(line) == one_line(&cells.join(" "))), "{cells:?} in {screen}");
+        assert!(output.lines().any(|line| one_line(line) == one_line(&cells.join(" "))), "{cells:?} in {output}");
     }
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn the_key_numbers_of_a_page_are_those_of_the_screen() {
-    let (folder, screens) = results();
+    let (folder, outputs) = results();
     let script = "const all = (selector) => [...document.querySelectorAll(selector)];
         return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, (one.querySelector('data') ?? one.lastChild).textContent])),
           rows: all('#summary .cases tbody tr').map((row) => [...row.children].map((cell) => cell.textContent)),
@@ -80,17 +80,17 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
           sections: all('main h2').map((one) => one.textContent), figures: all('#summary figure').length,
           text: all('header, main').map((one) => one.textContent).join(' ') };";
     let pages = all_seen(&COMMANDS.map(|(name, _)| folder.read(&format!("{name}.html"))), script);
-    let run = one_line(&screens[0]);
+    let run = one_line(&outputs[0]);
     let [details, sweep, choice] =
-        [0, 1, 2].map(|at| one_line(&folder.ok(&format!("report {} --text --details", COMMANDS[at].0))));
-    for (page, screen) in [(0, run), (3, one_line(&screens[3]))] {
+        [0, 1, 2].map(|index| one_line(&folder.ok(&format!("report {} --text --details", COMMANDS[index].0))));
+    for (page, output) in [(0, run), (3, one_line(&outputs[3]))] {
         assert!(
-            screen.replace('`', "").contains(pages[page]["headline"].as_str().expect("the page begins with it")),
-            "{screen}"
+            output.replace('`', "").contains(pages[page]["headline"].as_str().expect("the page begins with it")),
+            "{output}"
         );
     }
     let tile = |page: usize, metric: &str| pages[page]["tiles"][metric].as_str().expect("there is a tile").to_string();
-    for (screen, says) in [
+    for (output, expected) in [
         (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
         (&details, format!("{} read repairs ", tile(0, "read_repair.total.writes"))),
@@ -98,9 +98,9 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
         (&sweep, format!("W=3 {} 2 of 2 ", tile(1, "failed"))),
         (&choice, format!("stale reads total in runs share 95 % interval #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),
     ] {
-        assert!(screen.contains(&says), "{says} in {screen}");
+        assert!(output.contains(&expected), "{expected} in {output}");
     }
-    assert_rows_are_on_screen(pages[3]["rows"].as_array().expect("a list").iter(), &screens[3]);
+    assert_rows_are_on_screen(pages[3]["rows"].as_array().expect("a list").iter(), &outputs[3]);
     assert_eq!(
         [&pages[3]["sections"], &pages[3]["figures"]],
         [&json!(["Results", "Assumptions", "Provenance"]), &json!(1)]
@@ -109,17 +109,17 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     assert!(pages.iter().all(|page| page["text"].as_str().is_some_and(|text| text.contains(&note))));
 }
 
-/// The nodes lose the writes that they had not flushed, and nothing repairs those. Their hints arrive all the same.
+/// The nodes lose their unflushed writes, which nothing repairs. Their hints are still delivered.
 #[test]
 fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately() {
     let folder = fixture("outage");
-    let said = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
+    let output = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["still not in sync"]);
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
     let took = dynamo_sim::measure::humanize::duration_ms(recovered.as_f64().expect("it has recovered"));
-    assert!(said.contains(&format!("Recovered after {took}")), "{said}");
-    // Where nothing waits for the recovery, the other time does not take its name.
+    assert!(output.contains(&format!("Recovered after {took}")), "{output}");
+    // If nothing waits for recovery, the sync time is not labeled as recovery.
     folder.write("x.json", SMALL);
     assert!(!folder.exits(COMMANDS[0].1, 0, &["were in sync"]).to_lowercase().contains("recovered"));
 }
@@ -132,14 +132,14 @@ fn a_notice_in_a_sweep_names_the_settings_that_it_applies_to() {
     // At ALL, a paused replica lets reads time out at their coordinator after 5 s, which these clients wait for.
     let set = "--set clients.app.arrival.open.rate=20/s --set cluster.replication.r=all --set cluster.data=1MB \
         --set clients.app.timeout=6s";
-    let says = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
+    let expected = [format!("{REPAIR} (long-outage)"), format!("{TIMEOUT} (")];
     let command = format!("drill x.json none=1s node-pause long-outage=2s {set} -j 1 -o out");
-    let said = folder.exits(&command, 0, &says.each_ref().map(String::as_str));
-    assert_eq!([REPAIR, TIMEOUT].map(|notice| said.matches(notice).count()), [1, 1]);
+    let output = folder.exits(&command, 0, &expected.each_ref().map(String::as_str));
+    assert_eq!([REPAIR, TIMEOUT].map(|notice| output.matches(notice).count()), [1, 1]);
     let results = dynamo_sim::Results::open(folder.join("out")).expect("they open");
     let has = |drill: &str, notice: &str| {
         let setting = results.settings().iter().find(|setting| setting.value("drill") == Some(drill));
-        setting.expect("it has run").notices().iter().any(|own| own.ends_with(notice))
+        setting.expect("it has run").notices().iter().any(|text| text.ends_with(notice))
     };
     assert!(has("long-outage", REPAIR) && has("node-pause", TIMEOUT));
     assert!(!has("node-pause", REPAIR) && !has("none", REPAIR) && !has("none", TIMEOUT));
@@ -160,18 +160,18 @@ fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
     folder.refused(&format!("{sweep} --show get.count --shard 1/2"), 2, "`merge`");
 }
 
-/// The lines are those that the program of that release printed.
+/// The expected lines are those that this release printed.
 #[test]
 fn results_that_predate_the_stored_tables_show_what_they_have() {
     let folder = folder(&[]);
     copy(&crate::common::released("46b460d"), folder.path());
-    for (name, says) in [
+    for (name, expected) in [
         ("run", "n2 is down from 500 ms to 800 ms"),
         ("sweep", "stale reads"),
         ("choose", "get.latency.p50 < 5 ms 2.16 ms [1.9 ms, 2.4 ms]"),
         ("drill", "node-pause n3 2 s 0 0 – 1,700 1,900 <1 s"),
     ] {
-        folder.exits(&format!("report {name} --text"), 0, &[says]);
+        folder.exits(&format!("report {name} --text"), 0, &[expected]);
     }
     folder.ok("report drill -o drill.html");
     assert_eq!(data(&folder.read("drill.html"))["cases"]["rows"][2][1][5], "1,700");

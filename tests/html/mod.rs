@@ -1,4 +1,4 @@
-//! Pages of results and of whole runs, looked at in a browser.
+//! Tests the HTML report and playback pages, mostly in a browser.
 
 #![allow(clippy::disallowed_types, reason = "tests share one sweep")]
 

@@ -1,20 +1,25 @@
-//! Pages that play a run: all views show it, the buttons find what went wrong, and playing ends.
+//! Tests playback pages (`trace --format html`): all views render, the buttons find anomalies, and playback ends.
 
 use serde_json::{Value as Json, json};
 
 use super::browser::{all_seen, data, seen};
 use crate::common::{Invocation, assert_usage_error, folder, json_files, run, text, three_owners};
 
-/// The page of a run, made in a folder of its own.
+/// Generates a playback page in a temporary folder, and returns its HTML.
 fn page(arguments: &[&str]) -> String {
     let folder = folder(&[]);
-    let all = [&["trace"], arguments, &["--format", "html", "--out", "run.html"]].concat();
-    let made = run(&all, folder.path());
-    assert_eq!((made.status.code(), text(&made.stdout).as_str()), (Some(0), "run.html\n"), "{}", text(&made.stderr));
+    let command = [&["trace"], arguments, &["--format", "html", "--out", "run.html"]].concat();
+    let output = run(&command, folder.path());
+    assert_eq!(
+        (output.status.code(), text(&output.stdout).as_str()),
+        (Some(0), "run.html\n"),
+        "{}",
+        text(&output.stderr)
+    );
     folder.read("run.html")
 }
 
-/// What the views show at the beginning, what each button finds, and where playing ends.
+/// Returns the initial content of the views, the anomaly that each button finds, and where playback ends.
 const LOOK: &str = r##"
   const player = await playback;
   const { run, space } = player;
@@ -42,7 +47,7 @@ const LOOK: &str = r##"
   return { opened, finds, step, frames, ended: player.at === run.end, wide: document.documentElement.scrollWidth <= innerWidth, lanes: run.lanes.map(({ name }) => name), caption: space.caption.textContent };
 "##;
 
-/// Looks at a page.
+/// Generates a page and runs `exercise_page` on it.
 fn look(arguments: &[&str]) -> Json {
     look_at(&page(arguments))
 }
@@ -53,7 +58,7 @@ fn look_at(html: &str) -> Json {
     seen
 }
 
-/// What must be so on all pages.
+/// Asserts the conditions that every playback page must meet.
 fn check(seen: &Json) {
     let opened = &seen["opened"];
     for view in ["nodes", "cards", "log"] {
@@ -64,23 +69,26 @@ fn check(seen: &Json) {
     assert!(seen["frames"].as_u64() < Some(1000), "{seen}");
 }
 
-/// How many there are of a kind, and what the page says of the first.
+/// Returns the number of anomalies of a kind, and the page's description of the first.
 fn found<'a>(seen: &'a Json, kind: &str) -> (u64, &'a str) {
     let finds = seen["finds"].as_array().expect("a list");
-    let one = finds.iter().find(|find| find[0] == kind).expect("each kind has a button");
-    (one[1].as_u64().expect("a number"), one[2].as_str().expect("a text"))
+    let entry = finds.iter().find(|find| find[0] == kind).expect("each kind has a button");
+    (entry[1].as_u64().expect("a number"), entry[2].as_str().expect("a text"))
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_cart_written_on_both_sides_of_a_cut_is_shown() {
     let seen = look(&["cart-split-brain", "--where", "variant=missed"]);
-    let (stale, said) = found(&seen, "stale read");
+    let (stale, description) = found(&seen, "stale read");
     assert_eq!(stale, 1);
-    assert!(said.contains("ben") && said.contains("STALE: misses an acknowledged write"), "{said}");
-    let (conflicts, said) = found(&seen, "conflict");
+    assert!(
+        description.contains("ben") && description.contains("STALE: misses an acknowledged write"),
+        "{description}"
+    );
+    let (conflicts, description) = found(&seen, "conflict");
     assert_eq!(conflicts, 1);
-    assert!(said.contains("concurrent with"), "{said}");
+    assert!(description.contains("concurrent with"), "{description}");
     assert_eq!(seen["lanes"], json!(["ann", "A", "C", "B", "ben"]), "both sides of the cut, and clients beside them");
 }
 
@@ -91,7 +99,7 @@ fn a_page_of_several_settings_opens_on_one_with_an_anomaly() {
     assert_eq!(data["settings"][data["opens"].as_u64().expect("a number") as usize], json!([["variant", "missed"]]));
 }
 
-/// What a page says when it opens, and how far from the nearest lane each lost message ends, in lanes.
+/// Returns a page's initial time and description, and the distance in lanes from each lost message to the nearest lane.
 const OPENING: &str = r##"
   const player = await playback;
   player.draw(1000);
@@ -105,7 +113,7 @@ const OPENING: &str = r##"
 #[ignore = "needs Chromium"]
 fn playback_opens_on_the_effect_of_the_fault_and_draws_lost_messages_between_lanes() {
     let cart = seen(&page(&["cart-split-brain"]), OPENING, &[]);
-    assert!(cart["moment"].as_str().is_some_and(|said| said.contains("concurrent with")), "{cart}");
+    assert!(cart["moment"].as_str().is_some_and(|description| description.contains("concurrent with")), "{cart}");
     let crosses = cart["crosses"].as_array().expect("a list");
     assert!(crosses.len() >= 3 && crosses.iter().all(|off| off.as_f64() > Some(0.49)), "{cart}");
     // Updates of hot keys conflict from the start; the cut begins at 20 s.
@@ -115,7 +123,7 @@ fn playback_opens_on_the_effect_of_the_fault_and_draws_lost_messages_between_lan
         &[],
     );
     assert!(shop["at_ms"].as_f64().is_some_and(|at| (20_000.0..21_000.0).contains(&at)), "{}", shop["at_ms"]);
-    assert!(shop["moment"].as_str().is_some_and(|said| said.contains("STALE")), "{}", shop["moment"]);
+    assert!(shop["moment"].as_str().is_some_and(|description| description.contains("STALE")), "{}", shop["moment"]);
 }
 
 #[test]
@@ -135,14 +143,14 @@ fn a_run_of_half_a_million_messages_fits_on_a_page() {
     let html = page(&["quickstart"]);
     assert!(html.len() < 8_000_000, "{} bytes", html.len());
     let seen = look_at(&html);
-    let (stale, said) = found(&seen, "stale read");
-    assert!(stale > 1_000 && said.contains("STALE: misses"), "{stale}: {said}");
+    let (stale, description) = found(&seen, "stale read");
+    assert!(stale > 1_000 && description.contains("STALE: misses"), "{stale}: {description}");
     let caption = seen["caption"].as_str().expect("a text");
     assert!(caption.contains("too dense for arrows"), "{caption}");
 }
 
-/// What each choice of clocks makes of a cart that was written on both sides of a cut: how its versions compare from step to
-/// step, what a client sees when the cut is over, and what is there in the end.
+/// For each versioning of a cart written on both sides of a partition, returns the version comparisons at each step,
+/// what a client reads after the partition, and the final cart.
 const CLOCKS: &str = r##"
   await playback;
   const all = {};
@@ -173,18 +181,21 @@ fn playback_of_a_partition_shows_siblings_with_vector_clocks_and_a_lost_write_wi
     let seen = seen(&page(&["clock-divergence"]), CLOCKS, &[]);
     let compared = |clocks: &str| seen[clocks]["compared"].as_str().expect("a text");
     for clocks in ["vector_clock", "dotted"] {
-        let one = &seen[clocks];
-        assert_eq!((&one["seen"], &one["lost"]), (&json!(2), &json!(false)), "{seen}");
-        assert_eq!(one["cart"], "[bread, eggs, milk, tea]", "{seen}");
+        let result = &seen[clocks];
+        assert_eq!((&result["seen"], &result["lost"]), (&json!(2), &json!(false)), "{seen}");
+        assert_eq!(result["cart"], "[bread, eggs, milk, tea]", "{seen}");
         assert!(compared(clocks).contains("Concurrent") && compared(clocks).contains("descends from"), "{seen}");
     }
-    let one = &seen["last_write_wins"];
-    assert_eq!((&one["seen"], &one["lost"], &one["cart"]), (&json!(1), &json!(true), &json!("[eggs, milk, tea]")));
+    let result = &seen["last_write_wins"];
+    assert_eq!(
+        (&result["seen"], &result["lost"], &result["cart"]),
+        (&json!(1), &json!(true), &json!("[eggs, milk, tea]"))
+    );
     assert!(compared("last_write_wins").contains("its writer had never seen it"), "{seen}");
     assert!(!compared("last_write_wins").contains("Concurrent"), "{seen}");
 }
 
-/// Of two settings the verdicts on all recorded seeds and reads, and what the page says of the shares.
+/// For two settings, returns the verdicts on the recorded seeds and reads, and the stale fraction that the page shows.
 const CHOICES: &str = r##"
   await playback;
   const all = {};
@@ -216,28 +227,28 @@ fn a_read_after_a_write_is_stale_as_often_as_the_model_says() {
     let html = page(&["quorum-choice", "--set", axes, "--set", "script.crash=null", "--set", "expect=[]"]);
     let seen = seen(&html, &CHOICES.replace("DATA_SEEDS", "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"), &[]);
     let share = |read: &Json| read["stale"].as_f64().expect("a count") / read["ok"].as_f64().expect("a count");
-    let one = &seen["1"];
-    let (reads, predicted) = (&one["asked"]["reads"], &one["asked"]["predicted"]);
+    let partial_quorum = &seen["1"];
+    let (reads, predicted) = (&partial_quorum["asked"]["reads"], &partial_quorum["asked"]["predicted"]);
     // Exact: `results/reference/pbs.md` has 0.43683 as the chance that the first read is fresh.
     for (read, exact) in [(0, 0.56317), (4, predicted[4].as_f64().expect("a number"))] {
         let (share, error) = (share(&reads[read]), (exact * (1.0 - exact) / 2_000.0_f64).sqrt());
         assert!((share - exact).abs() < 4.0 * error, "read {read}: {share}, expected {exact} ± {error}");
     }
-    let shown = one["share"].as_str().and_then(|text| text.strip_suffix(" %")?.parse::<f64>().ok());
-    let shown = shown.unwrap_or_else(|| panic!("{} is no share", one["share"]));
+    let shown = partial_quorum["share"].as_str().and_then(|text| text.strip_suffix(" %")?.parse::<f64>().ok());
+    let shown = shown.unwrap_or_else(|| panic!("{} is no share", partial_quorum["share"]));
     assert!((shown - 100.0 * share(&reads[0])).abs() < 0.051, "{shown} % is {} rounded", share(&reads[0]));
     let verdicts = |quorum: &str| seen[quorum]["verdicts"].as_array().cloned().expect("a list");
-    assert!(verdicts("1").iter().all(|one| one[1] == one[2]), "{seen}");
-    for says in ["Stale", "Fresh"] {
-        assert!(verdicts("1").iter().any(|one| one[1] == says), "no read is {says}");
+    assert!(verdicts("1").iter().all(|row| row[1] == row[2]), "{seen}");
+    for verdict in ["Stale", "Fresh"] {
+        assert!(verdicts("1").iter().any(|row| row[1] == verdict), "no read is {verdict}");
     }
-    assert!(verdicts("2").iter().all(|one| one[1] == "Fresh" && one[2] == "Fresh"), "{seen}");
+    assert!(verdicts("2").iter().all(|row| row[1] == "Fresh" && row[2] == "Fresh"), "{seen}");
     let reads = seen["2"]["asked"]["reads"].as_array().expect("a list");
     assert!(reads.iter().all(|read| read["stale"] == 0 && read["ok"] == 2_000), "R + W > N: {seen}");
     assert_eq!(seen["2"]["share"], "0 %");
 }
 
-/// A write and two reads, after a step that a test chooses.
+/// A write and two reads, after a step that replaces `STEP`.
 const AFTER_A_STEP: &str = r#"{ "version": 2, "settle": "5ms",
   "cluster": { "nodes": [{ "name": "X", "capacity": 0 }, "A", "B", "C"], "ring": { "owners": ["A", "B", "C"] }, "detector": "perfect",
     "replication": { "r": 1, "w": 1, "quorum": "strict" }, "coordination": { "write_coordinator": "contacted" }, "read_repair": "off" },
@@ -259,7 +270,7 @@ fn the_model_predicts_nothing_beside_a_step_that_moves_copies() {
     };
     assert!(visibility(r#""inspect": { "key": "K" }"#)["predicted"].is_array());
 
-    // No read of a single copy is stale.
+    // With a single replica, no read is stale.
     let single_copy = visibility(r#""replicate": { "n": 1 }"#);
     assert_eq!((&single_copy["reads"][0]["stale"], &single_copy["predicted"]), (&json!(0), &Json::Null));
     for step in [r#""run": { "task": "anti_entropy", "node": "A", "with": "B" }"#, r#""repair": { "nodes": "A" }"#] {
@@ -267,8 +278,8 @@ fn the_model_predicts_nothing_beside_a_step_that_moves_copies() {
     }
 }
 
-/// A small cluster with a cut and a crash, in which copies differ most of the time. The name of its first step is also that
-/// of a form that columns have.
+/// A small cluster with a partition and a crash, whose replicas differ most of the time. Its first step is deliberately
+/// named like a column encoding.
 const BUSY: &str = r#"{
   "version": 1, "name": "busy", "duration": "2s", "settle": "1s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "count": 5, "arrival": { "open": { "rate": "150/s" } }, "keys": { "uniform": { "count": 5 } }, "mix": { "get": 0.5, "put": 0.5 } } ],
@@ -278,7 +289,7 @@ const BUSY: &str = r#"{
   ]
 }"#;
 
-/// Places where what a node stores on the page is not what it said when it stored it.
+/// Returns up to five cases in which the page shows other versions at a node than the trace recorded.
 const COPIES: &str = r##"
   const { run, words } = await playback;
   const wrong = [];
@@ -297,8 +308,8 @@ const COPIES: &str = r##"
 fn the_versions_that_playback_shows_at_a_node_match_the_trace() {
     let folder = folder(&[]);
     std::fs::write(folder.path().join("busy.json"), BUSY).expect("it can be written");
-    let made = run(&["trace", "busy.json", "--format", "html"], folder.path());
-    assert_eq!(text(&made.stdout), "busy-1.html\n", "{}", text(&made.stderr));
+    let output = run(&["trace", "busy.json", "--format", "html"], folder.path());
+    assert_eq!(text(&output.stdout), "busy-1.html\n", "{}", text(&output.stderr));
     let trace = run(&["trace", "busy.json", "--all", "--format", "json", "--kind", "storage"], folder.path());
     let trace = text(&trace.stdout);
     let lines = trace.lines().map(|line| serde_json::from_str::<Json>(line).expect("it is JSON"));
@@ -306,14 +317,14 @@ fn the_versions_that_playback_shows_at_a_node_match_the_trace() {
     for line in lines.filter(|line| line["event"] == "applied") {
         let beside = line["beside"].as_array().cloned().unwrap_or_default();
         let versions: Vec<Json> = beside.into_iter().chain([line["version"].clone()]).collect();
-        let place = json!([line["at_ms"], line["node"], line["key"]]);
+        let id = json!([line["at_ms"], line["node"], line["key"]]);
         // Of several changes at one instant the last one counts.
-        stored.retain(|one| one[0] != place[0] || one[1] != place[1] || one[2] != place[2]);
-        stored.push(json!([place[0], place[1], place[2], versions]));
+        stored.retain(|entry| entry[0] != id[0] || entry[1] != id[1] || entry[2] != id[2]);
+        stored.push(json!([id[0], id[1], id[2], versions]));
     }
     assert!(stored.len() > 300, "{} changes", stored.len());
     assert!(
-        stored.iter().any(|one| one[3].as_array().is_some_and(|versions| versions.len() > 1)),
+        stored.iter().any(|entry| entry[3].as_array().is_some_and(|versions| versions.len() > 1)),
         "some have siblings"
     );
     let script = COPIES.replace("EXPECTED", &json!(stored).to_string());
@@ -382,18 +393,18 @@ fn the_versions_of_the_teaching_examples_fit_their_panel() {
     assert_eq!(all_seen(&pages, script), vec![json!([0, false]); 3]);
 }
 
-/// The key on which the page of a run opens.
+/// Returns the key on which the playback page opens.
 fn opening_key(scenario: &str, expect: &str) -> String {
-    let answer = Invocation::of("trace x.json --format html --out run.html", scenario, &[expect]);
-    let html = answer.must_pass().folder.read("run.html");
+    let invocation = Invocation::of("trace x.json --format html --out run.html", scenario, &[expect]);
+    let html = invocation.must_pass().folder.read("run.html");
     let data = html.split(r#"id="data">"#).nth(1).and_then(|rest| rest.split("</script>").next()).expect("it has data");
     let data: Json = serde_json::from_str(data).expect("they are JSON");
     let run = &data["runs"][0][0];
-    let at = |index: &Json| index.as_u64().expect("an index") as usize;
-    run["keys"][at(&run["finds"]["key"][1][at(&run["opens"]["find"])])].as_str().expect("a name").into()
+    let as_index = |index: &Json| index.as_u64().expect("an index") as usize;
+    run["keys"][as_index(&run["finds"]["key"][1][as_index(&run["opens"]["find"])])].as_str().expect("a name").into()
 }
 
-/// Of two updates of J one is lost, and then a read of L is stale.
+/// One of two updates of J is lost, and then a read of L is stale.
 #[test]
 fn playback_opens_on_the_key_of_the_violation() {
     let steps = r#"{ "at": "0s", "client": "ann", "update": { "key": "J", "add": "a", "via": "A" } },

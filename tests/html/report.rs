@@ -1,4 +1,4 @@
-//! Pages of results: they hold what the files say and nothing else, and a browser without a network shows it.
+//! Tests the HTML pages of `report`: they contain exactly the data of the result files, and render without a network.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,10 +11,10 @@ use serde_json::{Value as Json, json};
 use super::browser::{data, seen};
 use crate::common::{self, Folder, copy, entries, folder, read, read_json, read_table, text};
 
-/// A text that would do something if it became markup.
+/// Text that would run a script if it were not escaped.
 const EVIL: &str = "</script><script>alert(1)</script><!--<b>";
 
-/// Six settings of N, R and W with a node down for a while, and combinations that cannot be.
+/// Six valid settings of N, R and W, and some invalid ones, with a node down for a while.
 const SWEEP: &str = r#"{
   "version": 1, "name": "choice", "about": ABOUT,
   "duration": "3s", "settle": "1s",
@@ -31,7 +31,7 @@ const SWEEP: &str = r#"{
   ] }
 }"#;
 
-/// One run of the same.
+/// Returns `SWEEP` as a single run without expectations.
 fn single() -> String {
     let mut scenario: Json =
         serde_json::from_str(&SWEEP.replace("ABOUT", &json!(EVIL).to_string())).expect("it is JSON");
@@ -41,7 +41,7 @@ fn single() -> String {
     json!(scenario).to_string()
 }
 
-/// Results of a scenario, in a folder of their own.
+/// Runs a scenario in a temporary folder, and returns the folder.
 fn results(scenario: &str) -> Folder {
     let folder = folder(&[("choice.json", scenario)]);
     let run = common::run(&["run", "choice.json", "--quiet"], folder.path());
@@ -49,12 +49,12 @@ fn results(scenario: &str) -> Folder {
     folder
 }
 
-/// Results of the sweep: a copy, since all tests want them.
+/// Returns a copy of the results of `SWEEP`, which runs only once because most tests need it.
 fn sweep() -> Folder {
     static PLAYED: OnceLock<Folder> = OnceLock::new();
-    let played = PLAYED.get_or_init(played_sweep).path();
+    let cached = PLAYED.get_or_init(played_sweep).path();
     let folder = folder(&[]);
-    copy(played, folder.path());
+    copy(cached, folder.path());
     folder
 }
 
@@ -62,7 +62,7 @@ fn played_sweep() -> Folder {
     results(&SWEEP.replace("ABOUT", &json!(EVIL).to_string()))
 }
 
-/// The page of what lies in the folder.
+/// Runs `report` on the results in `folder`, and returns the path and HTML of the page.
 fn page(folder: &Path) -> (PathBuf, String) {
     let report = common::run(&["report", "results/choice"], folder);
     assert_eq!(report.status.code(), Some(0), "{}", text(&report.stderr));
@@ -81,23 +81,23 @@ fn the_page_of_a_sweep_embeds_its_result_files_exactly() {
     let (path, html) = page(folder.path());
     assert_eq!(path, folder.path().join("results/choice/report.html"));
     let data = data(&html);
-    let of = folder.path().join("results/choice/sweep");
-    let json = |name: &str| read_json(of.join(name));
+    let sweep_dir = folder.path().join("results/choice/sweep");
+    let json = |name: &str| read_json(sweep_dir.join(name));
     assert_eq!((&data["kind"], &data["name"], &data["about"]), (&json!("sweep"), &json!("choice"), &json!(EVIL)));
     let mut summary = json("summary.json");
     summary.as_object_mut().unwrap().shift_remove("outcomes").expect("the page has them in words");
     assert_eq!(data["summary"], summary);
     assert_eq!(data["manifest"], json("manifest.json"));
     assert_eq!(data["scenario"], read(folder.path().join("choice.json")));
-    let mut reader = csv::Reader::from_path(of.join("staleness.csv")).expect("it is there");
+    let mut reader = csv::Reader::from_path(sweep_dir.join("staleness.csv")).expect("it is there");
     let rows: Vec<Vec<String>> = reader.deserialize().map(|row| row.expect("a row")).collect();
     assert!(!rows.is_empty());
     assert_eq!(data["staleness"]["rows"], json!(rows));
-    for (setting, row) in read_table(of.join("summary.csv")).iter().enumerate() {
+    for (setting, row) in read_table(sweep_dir.join("summary.csv")).iter().enumerate() {
         let sent = &data["numbers"]["messages.all"]["cells"][setting][0];
         assert_eq!(sent.as_f64(), Some(row["messages.all"].parse().expect("a number")));
     }
-    assert_eq!(data["runs"], read_table(of.join("runs.csv")).len());
+    assert_eq!(data["runs"], read_table(sweep_dir.join("runs.csv")).len());
     assert!(html.matches("<figure ").count() > 2);
 }
 
@@ -146,23 +146,23 @@ fn each_result_of_a_folder_has_its_page() {
     );
     let run = data(&read(folder.path().join("results/choice/run-7.html")));
     assert_eq!(run["playback"], "run-7-playback.html", "the page leads to it");
-    let played = data(&read(folder.path().join("results/choice/run-7-playback.html")));
-    assert_eq!((&played["name"], &played["seeds"]), (&json!("choice"), &json!(["7"])));
+    let playback = data(&read(folder.path().join("results/choice/run-7-playback.html")));
+    assert_eq!((&playback["name"], &playback["seeds"]), (&json!("choice"), &json!(["7"])));
     let summary = read(folder.path().join("results/choice/run-7/summary.json"));
     assert_eq!((&run["kind"], &run["summary"]), (&json!("run"), &serde_json::from_str(&summary).expect("it is JSON")));
-    let one = common::run(&["report", "results/choice", "-o", "one.html"], folder.path());
-    assert_eq!(one.status.code(), Some(2));
-    assert!(text(&one.stderr).contains("several results"), "{}", text(&one.stderr));
+    let single_output = common::run(&["report", "results/choice", "-o", "one.html"], folder.path());
+    assert_eq!(single_output.status.code(), Some(2));
+    assert!(text(&single_output.stderr).contains("several results"), "{}", text(&single_output.stderr));
     assert!(!folder.path().join("one.html").exists());
 }
 
 #[test]
 fn an_io_error_is_reported_and_leaves_no_partial_file() {
     let folder = sweep();
-    let refused = |status: i32, says: &[&str], arguments: &[&str]| {
+    let refused = |status: i32, expected: &[&str], arguments: &[&str]| {
         let report = common::run(&[&["report"], arguments].concat(), folder.path());
         assert_eq!(report.status.code(), Some(status), "{}", text(&report.stderr));
-        for part in says {
+        for part in expected {
             assert!(text(&report.stderr).contains(part), "{part}: {}", text(&report.stderr));
         }
         assert!(report.stdout.is_empty());
@@ -173,10 +173,10 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
     refused(2, &["nowhere"], &["nowhere"]);
     refused(2, &["--playback", "single run"], &["results/choice", "--playback"]);
     refused(4, &["no/such/page.html"], &["results/choice", "-o", "no/such/page.html"]);
-    let damage = |file: &str, from: &str, to: &str, says: &[&str]| {
+    let damage = |file: &str, from: &str, to: &str, expected: &[&str]| {
         let path = folder.path().join("results/choice/sweep").join(file);
-        let whole = read(&path);
-        assert!(whole.contains(from), "{file} has `{from}`");
+        let original = read(&path);
+        assert!(original.contains(from), "{file} has `{from}`");
         // A table is parsed only if the manifest has its hash.
         let store = |text: &str| {
             if file.ends_with(".csv") {
@@ -185,9 +185,9 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
                 fs::write(&path, text).expect("it can be written")
             }
         };
-        store(&whole.replacen(from, to, 1));
-        refused(2, says, &["results/choice"]);
-        store(&whole);
+        store(&original.replacen(from, to, 1));
+        refused(2, expected, &["results/choice"]);
+        store(&original);
     };
     damage("summary.csv", "\n1,", "\none,", &["summary.csv:3: setting", "number"]);
     damage("windows.csv", "\n0,", "\n0,0,", &["windows.csv:2:"]);
@@ -197,7 +197,7 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
     page(folder.path());
 }
 
-/// The numbers that the chooser shows for each setting, reached by its buttons.
+/// Selects each setting with the picker's buttons, and returns the numbers shown.
 const CHOOSE: &str = r##"
   const pick = (axis, value) => {
     const input = document.querySelector(`input[data-axis="${axis}"][value="${value}"]`);
@@ -253,10 +253,10 @@ fn the_html_setting_picker_states_whether_the_selected_consistency_levels_overla
       return [["local_quorum", "local_quorum"], ["local_quorum", "quorum"], ["local_quorum", "each_quorum"], ["all", "any"]]
         .map(([r, w]) => { pick("r", r); pick("w", w); return document.getElementById("guarantee").textContent; });"#;
     let seen = seen(&page(folder.path()).1, script, &[]);
-    for (at, says) in
+    for (index, expected) in
         ["overlap within a region", "need not overlap", "always overlap", "need not overlap"].iter().enumerate()
     {
-        assert!(seen[at].as_str().is_some_and(|text| text.contains(says)), "{says}: {seen}");
+        assert!(seen[index].as_str().is_some_and(|text| text.contains(expected)), "{expected}: {seen}");
     }
 }
 
@@ -264,7 +264,7 @@ fn the_html_setting_picker_states_whether_the_selected_consistency_levels_overla
 #[ignore = "needs Chromium"]
 fn the_html_report_claims_no_freshness_for_overlapping_quorums_under_last_write_wins() {
     let skewed = include_str!("../data/pages/skewed-clock.json").replacen('{', r#"{ "name": "choice","#, 1);
-    // Without the skew no read is stale, which is no guarantee either.
+    // Without the skew no read is stale, but that is not guaranteed either.
     for scenario in [skewed.clone(), skewed.replace("500ms", "0ms")] {
         let seen =
             seen(&page(results(&scenario).path()).1, r#"return document.getElementById("chooser").textContent;"#, &[]);
@@ -280,10 +280,10 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
     let folder = sweep();
     let (_, html) = page(folder.path());
     let seen = seen(&html, CHOOSE, &[]);
-    let of = folder.path().join("results/choice/sweep");
+    let sweep_dir = folder.path().join("results/choice/sweep");
     let number = |text: &str| text.parse::<f64>().map_or(Json::Null, |value| json!(value));
     let value = |json: &Json| json.as_f64().map_or(Json::Null, |value| json!(value));
-    let rows = read_table(of.join("summary.csv"));
+    let rows = read_table(sweep_dir.join("summary.csv"));
     assert_eq!(seen["all"].as_array().map(Vec::len), Some(rows.len()));
     assert_eq!(rows.len(), 6);
     fn pooled_or_median<'a>(row: &'a BTreeMap<String, String>, metric: &str) -> &'a str {
@@ -298,18 +298,18 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
             assert_eq!(value(&shown["rows"][metric]["now"]), number(pooled_or_median(row, metric)), "{metric}");
         }
         let setting = cell(row, "setting");
-        let fresh = read_table(of.join("staleness.csv"));
+        let fresh = read_table(sweep_dir.join("staleness.csv"));
         let fresh = fresh.iter().find(|row| cell(row, "setting") == setting && cell(row, "after_ms") == "0");
         if let Some(fresh) = fresh {
             assert_eq!(value(&shown["rows"]["fresh.0"]["now"]), number(cell(fresh, "fresh")));
         }
-        let windows = read_table(of.join("windows.csv"));
+        let windows = read_table(sweep_dir.join("windows.csv"));
         let down = windows.iter().find(|row| cell(row, "setting") == setting && cell(row, "window") == "during");
         let down = cell(down.expect("the fault has a window"), "update.success");
         // The page pools the runs, and the file has their median.
         assert!((shown["rows"]["worst.update"]["now"].as_f64().unwrap() - down.parse::<f64>().unwrap()).abs() < 0.01);
-        let said = shown["rows"]["worst.update"]["text"].as_str().expect("a text");
-        assert!(said.ends_with("in during"), "{said}");
+        let label = shown["rows"]["worst.update"]["text"].as_str().expect("a text");
+        assert!(label.ends_with("in during"), "{label}");
         let [n, r, w] = ["n", "r", "w"].map(|axis| cell(row, axis).parse::<u32>().expect("a number"));
         let guarantee = shown["guarantee"].as_str().expect("a text");
         assert_eq!(guarantee.contains("regular"), r + w > n, "{guarantee}");
@@ -319,21 +319,21 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
         }
         differences += usize::from(!shown["rows"]["get.latency.p50_ms"]["difference"].is_null());
     }
-    // The page opens with a setting on the frontier, which has nothing before it until another is chosen.
+    // The page opens on a frontier setting, which has no previous one to compare with until another is selected.
     let is_open = value(&seen["first"]) == number(cell(&rows[0], "setting"));
     assert_eq!(differences, rows.len() - usize::from(is_open), "each setting is compared with the one before");
-    let differences = read_table(of.join("differences.csv"));
+    let differences = read_table(sweep_dir.join("differences.csv"));
     let is_pair = |row: &&BTreeMap<String, String>| {
         let expected = [("setting", "3"), ("versus", "2"), ("axis", "w"), ("metric", "put.latency.p50_ms")];
         expected.iter().all(|(column, value)| cell(row, column) == *value)
     };
     let pair = differences.iter().find(is_pair).expect("they differ in w only");
     assert_eq!(value(&seen["paired"]["value"]), number(cell(pair, "difference")));
-    let said = seen["paired"]["text"].as_str().expect("a text");
-    assert!(said.starts_with('+') && said.ends_with(']') && said.contains(" ms ["), "{said}");
+    let label = seen["paired"]["text"].as_str().expect("a text");
+    assert!(label.starts_with('+') && label.ends_with(']') && label.contains(" ms ["), "{label}");
     assert_eq!(seen["pinned"], "N=3 R=1 W=2");
     assert_eq!((&seen["also"], &seen["jumped"]), (&json!("also changes to N = 3"), &json!("N=3 R=3 W=1")));
-    let fresh = read_table(of.join("staleness.csv"));
+    let fresh = read_table(sweep_dir.join("staleness.csv"));
     let time = |row: &BTreeMap<String, String>| cell(row, "after_ms").parse::<f64>().expect("a time");
     let latest = fresh.iter().map(time).fold(0.0, f64::max);
     let last = fresh.iter().find(|row| cell(row, "setting") == "0" && time(row) == latest);
@@ -345,7 +345,7 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
     );
 }
 
-/// What is said of one setting in several places, for each choice of latencies, and what went wrong in all.
+/// Returns one setting's latency from the picker and the table for each latency option, and the harm tiles.
 const SAID: &str = r##"
   const number = (place) => Number(document.querySelector(`${place} data`).value);
   document.querySelector("#with-failures:checked")?.click();
@@ -364,14 +364,14 @@ fn each_number_of_a_page_agrees_with_the_result_files() {
     let folder = sweep();
     let (_, html) = page(folder.path());
     let seen = seen(&html, SAID, &[]);
-    let of = folder.path().join("results/choice/sweep");
+    let sweep_dir = folder.path().join("results/choice/sweep");
     let chosen = seen["chosen"].as_str().expect("a text");
     let find = |file: &str, column: &str, wanted: &[(&str, &str)]| {
-        let rows = read_table(of.join(file));
-        let is_it = |row: &&BTreeMap<String, String>| {
+        let rows = read_table(sweep_dir.join(file));
+        let is_match = |row: &&BTreeMap<String, String>| {
             cell(row, "setting") == chosen && wanted.iter().all(|(name, value)| cell(row, name) == *value)
         };
-        cell(rows.iter().find(is_it).expect("it is there"), column).parse::<f64>().expect("a number")
+        cell(rows.iter().find(is_match).expect("it is there"), column).parse::<f64>().expect("a number")
     };
     let succeeded = [("op", "get"), ("outcome", "ok"), ("quantile", "0.5")];
     let expected = [
@@ -383,14 +383,18 @@ fn each_number_of_a_page_agrees_with_the_result_files() {
         ("all", find("latency.csv", "latency_ms", &succeeded), "in the whole run"),
         ("on", find("summary.csv", "pooled.get.latency.p50_ms", &[]), "in the whole run"),
     ];
-    assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
+    assert_eq!(seen["latency"], json!(expected.map(|(kind, value, label)| json!([kind, value, value, label]))));
     assert_eq!(seen["first"], json!(["lost.writes", "failed"]), "what went wrong comes first");
-    // Without an answer they are those of the worst setting. A sum over settings is nobody's number.
-    let rows = read_table(of.join("summary.csv"));
+    // Without a recommendation, the tiles show the worst setting. A sum over settings would describe none of them.
+    let rows = read_table(sweep_dir.join("summary.csv"));
     for (tile, harm) in [("lost", "lost_writes"), ("failed", "failed_operations")] {
-        let of = |row, column: &str| cell(row, &format!("harms.{harm}.{column}")).parse::<f64>().expect("a number");
-        let worst = rows.iter().max_by(|a, b| of(a, "fraction").total_cmp(&of(b, "fraction"))).expect("there are some");
-        assert_eq!(seen[tile].as_f64(), Some(of(worst, "total")), "{tile}");
+        let harm_value =
+            |row, column: &str| cell(row, &format!("harms.{harm}.{column}")).parse::<f64>().expect("a number");
+        let worst = rows
+            .iter()
+            .max_by(|a, b| harm_value(a, "fraction").total_cmp(&harm_value(b, "fraction")))
+            .expect("there are some");
+        assert_eq!(seen[tile].as_f64(), Some(harm_value(worst, "total")), "{tile}");
     }
 }
 
@@ -407,7 +411,7 @@ fn a_run_without_expectations_has_not_passed_and_shows_its_phases() {
     assert_eq!(seen(&page(folder.path()).1, script, &[]), json!([null, "get P99", "faultsbeforeduringafter"]));
 }
 
-/// The sentences of a page that speak of settings, the badge, and the table that they must agree with.
+/// Returns the per-setting figures, verdicts and badge of a page, and the table that they must agree with.
 const SENTENCES: &str = r##"
   const number = (cell) => { const data = cell.querySelector("data"); return data && Number(data.value); };
   const all = (place, of) => [...document.querySelectorAll(place)].map(of);
@@ -429,20 +433,20 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     let folder = sweep();
     let (_, html) = page(folder.path());
     let seen = seen(&html, SENTENCES, &[]);
-    let of = folder.path().join("results/choice/sweep");
+    let sweep_dir = folder.path().join("results/choice/sweep");
     let list = |name: &str| seen[name].as_array().expect("a list").clone();
     let settings = list("settings");
-    let rows = read_table(of.join("summary.csv"));
-    let runs = read_table(of.join("runs.csv"));
-    // The grid has a zero for those that have no stale read in any run, and the table says 0 of them.
+    let rows = read_table(sweep_dir.join("summary.csv"));
+    let runs = read_table(sweep_dir.join("runs.csv"));
+    // Settings without a stale read in any run show zero in both the grid and the table.
     let cells = list("cells");
     for row in &rows {
         let [setting, n, r, w] = ["setting", "n", "r", "w"].map(|column| cell(row, column));
-        let own = runs.iter().filter(|run| cell(run, "setting") == setting);
-        let stale: f64 = own.map(|run| cell(run, "stale.reads").parse::<f64>().expect("a number")).sum();
-        let said = &cells.iter().find(|one| one[0] == *setting).expect("a cell each")[1];
-        assert_eq!(said == "✓" || said == "0", stale == 0.0, "{n}/{r}/{w}: {stale} stale reads");
-        let shown = settings.iter().find(|one| one[0] == *setting).expect("a row each");
+        let setting_runs = runs.iter().filter(|run| cell(run, "setting") == setting);
+        let stale: f64 = setting_runs.map(|run| cell(run, "stale.reads").parse::<f64>().expect("a number")).sum();
+        let displayed = &cells.iter().find(|entry| entry[0] == *setting).expect("a cell each")[1];
+        assert_eq!(displayed == "✓" || displayed == "0", stale == 0.0, "{n}/{r}/{w}: {stale} stale reads");
+        let shown = settings.iter().find(|entry| entry[0] == *setting).expect("a row each");
         assert!(stale > 0.0 || shown[1]["stale.fraction"].as_f64() == Some(0.0), "{shown}");
     }
     // The figure at the top has the read latencies of the table below it.
@@ -450,19 +454,23 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     let card = list("card");
     assert_eq!(card.len(), rows.len());
     for row in &card {
-        let shown = settings.iter().find(|one| one[0] == row[0]).expect("a row each");
+        let shown = settings.iter().find(|entry| entry[0] == row[0]).expect("a row each");
         let shown = shown[1][format!("get.latency.{percentile}_ms")].as_f64().expect("a column");
-        let said = row[1].as_str().and_then(|text| text.strip_suffix(" ms")?.replace(',', "").parse::<f64>().ok());
-        assert!(said.is_some_and(|said| (said - shown).abs() <= 0.01 * shown), "{row}: the table says {shown}");
+        let displayed = row[1].as_str().and_then(|text| text.strip_suffix(" ms")?.replace(',', "").parse::<f64>().ok());
+        assert!(
+            displayed.is_some_and(|displayed| (displayed - shown).abs() <= 0.01 * shown),
+            "{row}: the table says {shown}"
+        );
     }
     let name =
         |row: &BTreeMap<String, String>| ["n", "r", "w"].map(|axis| format!("{axis}={}", cell(row, axis))).join(" ");
-    // The range of an expectation begins at its lowest seed, and the badge is the worst of the marks.
+    // An expectation's range starts at its lowest value over the seeds, and the badge is the worst verdict.
     let values = list("values");
-    let lowest = values.iter().find(|one| one[0].as_str().is_some_and(|text| text.starts_with("get.latency.p50")));
+    let lowest = values.iter().find(|entry| entry[0].as_str().is_some_and(|text| text.starts_with("get.latency.p50")));
     let row = rows.iter().find(|row| name(row) == "n=3 r=1 w=1").expect("it is there");
-    let own = runs.iter().filter(|run| cell(run, "setting") == cell(row, "setting"));
-    let expected = own.map(|run| cell(run, "get.latency.p50_ms").parse().unwrap()).fold(f64::INFINITY, f64::min);
+    let setting_runs = runs.iter().filter(|run| cell(run, "setting") == cell(row, "setting"));
+    let expected =
+        setting_runs.map(|run| cell(run, "get.latency.p50_ms").parse().unwrap()).fold(f64::INFINITY, f64::min);
     assert!((lowest.expect("a verdict")[1].as_f64().expect("a value") - expected).abs() < 1e-5);
     let is_broken = list("marks").contains(&json!("violated"));
     assert_eq!(seen["badge"].as_str().is_some_and(|badge| badge.contains("violated")), is_broken, "{}", seen["badge"]);
@@ -481,7 +489,7 @@ fn a_click_on_a_cell_of_the_grid_chooses_its_setting_in_the_curves() {
     assert!(seen[3].as_str().is_some_and(|tip| tip.starts_with("W=1 R=1\nStale reads, whole run")), "{seen}");
 }
 
-/// The first figure, where the table of what the clients saw is, and the cells of the expectations under their headings.
+/// Returns the first figure, the position of the client results, and the headings above the expectations' cells.
 const LAYOUT: &str = r##"
   const figure = document.querySelector("figure");
   for (const toggle of document.querySelectorAll('#verdicts [aria-expanded="false"]')) toggle.click();
@@ -501,16 +509,16 @@ const LAYOUT: &str = r##"
 #[test]
 #[ignore = "needs Chromium"]
 fn a_page_opens_on_what_the_clients_saw_and_cells_stand_under_their_headings() {
-    let of_sweep = seen(&page(sweep().path()).1, LAYOUT, &[]);
-    assert_eq!((&of_sweep["figure"], &of_sweep["chosen"]), (&json!("scorecard"), &json!("0")));
-    assert_eq!((&of_sweep["values"], &of_sweep["settings"]), (&json!(["value"]), &json!(["setting"])));
+    let sweep_layout = seen(&page(sweep().path()).1, LAYOUT, &[]);
+    assert_eq!((&sweep_layout["figure"], &sweep_layout["chosen"]), (&json!("scorecard"), &json!("0")));
+    assert_eq!((&sweep_layout["values"], &sweep_layout["settings"]), (&json!(["value"]), &json!(["setting"])));
     let run = single().replacen('{', r#"{ "expect": [{ "metric": "get.count", "above": 0 }],"#, 1);
-    let of_run = seen(&page(results(&run).path()).1, LAYOUT, &[]);
-    assert_eq!(of_run["figure"], "timeline");
-    assert!([of_sweep, of_run].iter().all(|seen| seen["top"].as_f64().is_some_and(|top| top < 500.0)));
+    let run_layout = seen(&page(results(&run).path()).1, LAYOUT, &[]);
+    assert_eq!(run_layout["figure"], "timeline");
+    assert!([sweep_layout, run_layout].iter().all(|seen| seen["top"].as_f64().is_some_and(|top| top < 500.0)));
 }
 
-/// Which settings are chosen by clicks on every value of each axis, and on every point of a chart.
+/// Clicks every value of each axis and every point of a chart, and returns the settings selected.
 const REACH: &str = r##"
   const chosen = () => Number(document.getElementById("chosen").value);
   const click = (axis) => [...document.querySelectorAll(`input[data-axis="${axis}"]`)].map(({ id }) => { document.getElementById(id).click(); return chosen(); });
@@ -543,7 +551,7 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
     assert_eq!(seen["r"].as_array().map(Vec::len), Some(3), "also R = 1: {}", seen["r"]);
 }
 
-/// Pointing, switching off, zooming, with pointer and keyboard.
+/// Hovers, toggles a series and zooms, by pointer and keyboard.
 const CHARTS: &str = r##"
   const charts = [...document.querySelectorAll("figure.chart:not(.scorecard)")];
   const drawn = charts.map((chart) => [chart.dataset.figure, chart.querySelectorAll(".plot .series > *").length]);
@@ -597,7 +605,7 @@ fn look_at_charts(html: &str, figure: &str, options: &[&str]) -> Json {
     );
     assert_eq!(seen["hover"]["cross"], 1, "{seen}");
     assert_eq!(seen["keyed"]["hidden"], false);
-    assert!(seen["keyed"]["said"].as_str().is_some_and(|said| said.contains("ms")), "{seen}");
+    assert!(seen["keyed"]["said"].as_str().is_some_and(|text| text.contains("ms")), "{seen}");
     let series: Vec<u64> = seen["series"].as_array().into_iter().flatten().filter_map(Json::as_u64).collect();
     assert!(series[0] > 0 && series[1] == 0 && series[2] == series[0], "{seen}");
     assert_eq!(seen["pressed"], "false");
@@ -630,13 +638,13 @@ fn a_page_renders_in_dark_mode_and_at_phone_width() {
     let folder = results(&single());
     let (path, html) = page(folder.path());
     assert_eq!(path, folder.path().join("results/choice/run-1.html"));
-    // 500 is the least width of a window that this browser makes.
+    // 500 is this browser's minimum window width.
     let options = ["--blink-settings=preferredColorScheme=0", "--window-size=500,800"];
     let seen = look_at_charts(&html, "latency", &options);
     assert_eq!((&seen["dark"], &seen["ink"]), (&json!("rgb(20, 23, 26)"), &json!("rgb(232, 234, 237)")));
 }
 
-/// Texts of the page, the tables of a run, sorting, and the scenario as it was given.
+/// Returns the page's texts and original scenario, and the run's tables after sorting and filtering.
 const TEXTS: &str = r##"
   const number = (metric, place) => Number(document.querySelectorAll(`#numbers details tr[data-metric="${metric}"] td`)[place].querySelector("data").value);
   const header = [...document.querySelectorAll("#numbers thead")][0];

@@ -1,4 +1,4 @@
-//! What `check` advises.
+//! Tests that following the advice printed by `check` has the promised effect.
 
 use serde_json::Value as Json;
 
@@ -8,7 +8,7 @@ use crate::common::{assert_has_all, assert_line, printed};
 const CHECK: &str = "check x.json --set clients.app.rate=20/s";
 const MORE_SEEDS: &str = "--seeds";
 
-/// The advice for each kind of fault that a check has not tried.
+/// Runs `check` and returns its advice for each fault class that it did not try.
 fn untried(options: &str) -> Json {
     let report: Json = serde_json::from_str(&project().ok(&format!("{CHECK} --format json {options}"))).unwrap();
     report["faults"]["not_tried"].clone()
@@ -46,8 +46,8 @@ fn the_usual_faults_come_without_as_is_and_with_more_seeds() {
 fn a_search_that_runs_out_of_stories_decides_with_fewer_faults_or_a_larger_budget() {
     let folder = project();
     let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"]"#;
-    let said = folder.exits(&format!("{search} --budget 5"), 3, &[]);
-    folder.ok(&format!("{search} --budget 5 {}", between(&said, "or take ", ".")));
+    let output = folder.exits(&format!("{search} --budget 5"), 3, &[]);
+    folder.ok(&format!("{search} --budget 5 {}", between(&output, "or take ", ".")));
     folder.exits(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
 }
 

@@ -1,4 +1,5 @@
-//! `check` names a cause only if it is recorded or an experiment shows it, and knows which harms need no fault.
+//! Tests that `check` names a cause only if it was recorded or shown by experiment, and identifies harms that also
+//! occur without faults.
 
 use serde_json::{Value as Json, json};
 
@@ -15,7 +16,7 @@ const LEVELS: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "6
     { "name": "reports", "r": "one", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } }, "mix": { "get": 1 } } ],
   "expect": [ { "metric": "stale.reads", "equals": 0 } ] }"#;
 
-/// Riak discards a tombstone after 3 s, and a copy that has missed the delete then brings the old value back.
+/// Riak discards a tombstone after 3 s, and a replica that missed the delete then resurrects the old value.
 const RIAK: &str = r#"{ "version": 1, "store": "riak-3", "duration": "90s",
   "network": { "connections": { "recovers_losses": false, "adds_round_trip": false } },
   "cluster": { "nodes": 5, "spares": 1, "replication": { "r": "quorum", "w": [2, { "count": 1, "of": "owners" }] },
@@ -24,14 +25,15 @@ const RIAK: &str = r#"{ "version": 1, "store": "riak-3", "duration": "90s",
     "data": { "set": { "merge": "or_set" } }, "mix": { "get": 0.55, "update": 0.3, "remove": 0.1, "delete": 0.05 }, "retries": 1 } ],
   "chaos": { "join": {}, "leave": { "every": { "exponential": { "mean": "60s" } } } } }"#;
 
-/// While the halves are cut, each can serve every key: with R = W = 1 by an owner, and with a sloppy quorum by stand-ins.
+/// During the partition, each half can serve every key: from an owner because R = W = 1, and from stand-ins because the
+/// quorum is sloppy.
 const TWO_CAUSES: &str = r#"{ "version": 1, "duration": "3s",
   "cluster": { "nodes": 4, "replication": { "r": 1, "w": 1 }, "versioning": "dotted", "detector": "perfect", "read_repair": "off" },
   "clients": [ { "name": "app", "count": 4, "arrival": { "open": { "rate": "100/s" } }, "keys": { "uniform": { "count": 10 } },
     "mix": { "get": 1, "update": 1 } } ],
   "script": [ { "at": "1s", "for": "1s", "cut": { "between": [["n1", "n2"], ["n3", "n4"]] } } ] }"#;
 
-/// The node serves 100 of the 200 reads that come in a second.
+/// The node can serve only 100 of the 200 reads that arrive per second.
 const OVERLOADED: &str = r#"{ "version": 1, "duration": "3s",
   "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "10ms", "queue": { "limit": 5 } } },
   "clients": [ { "name": "app", "arrival": { "open": { "rate": "200/s" } }, "mix": { "get": 1 } } ],
@@ -129,13 +131,13 @@ fn the_fault_that_causes_timeouts_is_named_and_an_unrelated_one_is_not() {
 
 #[test]
 fn a_cause_is_found_even_if_it_is_an_axis_of_the_sweep() {
-    let [swept, alone] = ["", " --set sweep=null --set cluster.replication.r=1"].map(|set| {
+    let [with_sweep, without_sweep] = ["", " --set sweep=null --set cluster.replication.r=1"].map(|set| {
         cause(
             &json_output(&folder_with_scenario("check/axis-cause"), &format!("check s.json --as-is --seeds 3{set}")),
             "stale_reads",
         )
     });
-    assert!(swept == alone && swept.contains("need not overlap"), "{swept}; {alone}");
+    assert!(with_sweep == without_sweep && with_sweep.contains("need not overlap"), "{with_sweep}; {without_sweep}");
 }
 
 #[test]

@@ -1,10 +1,10 @@
-//! A distributed check: its seeds are run in separate batches, whose records are then combined.
+//! Tests distributed checks, which run seeds in separate batches and then combine the records.
 
 use dynamo_sim::{CheckOptions, Scenario};
 
 use crate::common::folder;
 
-/// Two settings with stale reads and lost writes, an expectation that seeds violate, and some over all seeds.
+/// Two settings with stale reads and lost writes, one per-seed expectation that is violated, and one over all seeds.
 const WEAK: &str = r#"{ "version": 1, "duration": "1s",
   "cluster": { "nodes": 3, "replication": { "w": 1 } }, "network": { "within_region": "20ms", "client": "1ms" },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "30/s" } }, "mix": { "write_then_read": 1 } } ],
@@ -20,18 +20,18 @@ fn seeds_judged_in_separate_batches_give_the_result_of_a_local_check() {
         let plan = scenario.plan_check(&CheckOptions::default()).unwrap();
         assert_eq!(plan.seeds(), [4, 5, 6]);
         let records = [plan.judge(&[6, 4]).unwrap(), plan.judge(&[5]).unwrap()].concat();
-        let (spread, local) = (plan.finish(records).unwrap(), scenario.check().unwrap());
-        assert_eq!((spread.json(), spread.details()), (local.json(), local.details()));
+        let (distributed, local) = (plan.finish(records).unwrap(), scenario.check().unwrap());
+        assert_eq!((distributed.json(), distributed.details()), (local.json(), local.details()));
     }
 }
 
 #[test]
 fn a_batched_check_refuses_missing_duplicate_corrupt_or_foreign_seed_results() {
     let plan = |last| Scenario::profile().seeds(1..=last).plan_check(&CheckOptions::default()).unwrap();
-    let (own, foreign) = (plan(1).judge(&[1]).unwrap().remove(0), plan(2).judge(&[1]).unwrap());
-    let mut damaged = own.clone();
+    let (record, foreign) = (plan(1).judge(&[1]).unwrap().remove(0), plan(2).judge(&[1]).unwrap());
+    let mut damaged = record.clone();
     damaged[9] ^= 1;
-    for records in [vec![], vec![own.clone(), own], vec![damaged], vec![vec![]], foreign] {
+    for records in [vec![], vec![record.clone(), record], vec![damaged], vec![vec![]], foreign] {
         assert!(matches!(plan(1).finish(records), Err(dynamo_sim::Error::Stored { .. })));
     }
 }

@@ -1,4 +1,4 @@
-//! `check` injects faults where they can have an effect, and counts only those as tried.
+//! Tests that `check` injects faults where they can have an effect, and counts only effective faults as tried.
 
 use dynamo_sim::cluster::config::{Action, Fault};
 use serde_json::{Value as Json, json};
@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use super::harms::{harm, printed_json};
 use crate::common::{assert_line, config, folder};
 
-/// Clients stamp the writes. A clock that steps back by 2 s gives the later of two writes the older timestamp.
+/// Clients assign timestamps. A clock that steps back by 2 s gives the later of two writes the older timestamp.
 const SKEW: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "3s", "settle": "2s",
   "cluster": { "nodes": 4, "replication": { "r": "quorum", "w": "quorum" } },
   "clients": [
@@ -16,7 +16,7 @@ const SKEW: &str = r#"{ "version": 1, "store": "cassandra-4.1", "duration": "3s"
     "crash": "off", "pause": "off", "slow": "off", "cut": "off", "link": "off" },
   "expect": [ { "metric": "stale.reads", "equals": 0 } ] }"#;
 
-/// What a check says of the faults of these steps, among nine members and four spares whose clients stop after 2 s.
+/// Returns the `faults` report of `check` for `steps`, with nine members, four spares, and clients that stop after 2 s.
 fn faults_of(steps: &str) -> Json {
     let text = format!(
         r#"{{ "version": 1, "duration": "10s", "cluster": {{ "nodes": 9, "spares": 4 }}, "script": [{steps}],
@@ -42,10 +42,10 @@ fn clock_skew_is_injected_into_the_clocks_that_assign_timestamps() {
     assert_line(&effective, &[tried, "clock skew", "1 run"]);
     assert_line(&effective, &["cause clock skew"]);
 
-    let in_vain = directory.screen("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
-    assert_line(&in_vain, &["No fault", "effect"]);
-    assert_line(&in_vain, &["clock skew", "no effect"]);
-    assert!(!in_vain.contains(tried), "{in_vain}");
+    let ineffective = directory.screen("check skew.json --seeds 1 -j 1 --details --set chaos.skew.among=n1", 0);
+    assert_line(&ineffective, &["No fault", "effect"]);
+    assert_line(&ineffective, &["clock skew", "no effect"]);
+    assert!(!ineffective.contains(tried), "{ineffective}");
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn a_fault_that_affects_no_operation_and_no_data_does_not_count_as_tried() {
     assert_eq!((tried("1s", cut), tried("6s", cut)), (json!({ "cut": 1 }), json!({})));
     assert_eq!(tried("1s", r#""crash": { "nodes": "n13", "disk": "lost" }"#), json!({}));
     assert_eq!(tried("1s", r#""slow": { "nodes": "n1", "storage": 10 }"#), json!({}), "disk latency is not modelled");
-    // Data can be lost while nobody asks for it.
+    // Data can be lost even when no client is running.
     assert_eq!(tried("6s", r#""crash": { "nodes": "n1", "disk": "lost" }"#), json!({ "lost_disk": 1 }));
 }
 
@@ -74,7 +74,7 @@ fn only_ring_members_count_towards_the_nodes_down_at_once() {
 
 #[test]
 fn check_says_if_it_tried_node_failures_but_no_rack_failure() {
-    // Three copies in two racks: one rack has two copies of each key, and without it no quorum is left.
+    // With three replicas in two racks, one rack holds two replicas of each key, and no quorum survives its failure.
     let racks = r#"{ "version": 1, "duration": "4s", "settle": "2s",
       "cluster": { "nodes": [ { "name": "a", "count": 4, "rack": "a" }, { "name": "b", "count": 2, "rack": "b" } ],
         "detector": "perfect", "replication": { "quorum": "strict" } },

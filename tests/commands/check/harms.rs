@@ -1,10 +1,10 @@
-//! `check` of a user's file: it tries power failures, and its screen begins with what went wrong for clients.
+//! Tests how `check` reports client-visible harms for a user's scenario, including writes lost to power failures.
 
 use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, assert_line, folder, one_line, status, text};
 
-/// Each key has one copy, which is not flushed before the clients stop.
+/// Each key has one replica, which is not flushed before the clients stop.
 const ONE_COPY: &str = r#"{ "version": 1, "duration": "2s", "settle": "5s",
   "cluster": { "nodes": 3, "versioning": "dotted", "anti_entropy": "off",
     "replication": { "n": 1, "r": 1, "w": 1, "quorum": "strict" }, "storage": { "flush": "1h" } },
@@ -19,7 +19,7 @@ const NO_REPAIR: &str = r#"{ "version": 1, "duration": "2s", "settle": "5s",
   "clients": [ { "name": "app", "count": 5, "arrival": { "closed": { "think": "20ms" } },
     "keys": { "uniform": { "count": 20 } }, "mix": { "get": 0.5, "update": 0.5 } } ] }"#;
 
-/// B misses the second put, and is then asked alone. At the end both nodes are down for one get.
+/// B misses the second put and is then the only replica read. At the end, both nodes are down for one get.
 const STORY: &str = r#"{ "version": 1, "settle": "5s",
   "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1, "quorum": "strict" }, "versioning": "dotted",
     "coordination": { "write_coordinator": "contacted" }, "hints": "off", "read_repair": "off", "anti_entropy": "off" },
@@ -31,7 +31,7 @@ const STORY: &str = r#"{ "version": 1, "settle": "5s",
     { "at": "5s", "for": "10s", "crash": { "nodes": "all" } },
     { "at": "6s", "client": "y", "get": { "key": "K", "via": "A" } } ] }"#;
 
-/// Runs a command as the screen prints it.
+/// Runs a command, which may be copied from the program's output, and parses its JSON report.
 pub fn printed_json(directory: &Folder, command: &str) -> Json {
     let arguments = command.trim_start_matches("dynamo-sim ").replace('\'', "");
     let output = directory.run(&format!("{arguments} -j 1 --format json"));
@@ -49,14 +49,14 @@ fn power_failures_lose_the_writes_of_a_store_that_never_flushes() {
     let directory = folder(&[("one.json", ONE_COPY)]);
     let says = ["Lost writes in", "flushed", "power failures", "--set chaos.wipe=on"];
     directory.exits("check one.json --seeds 1..12 -j 1 --details", 1, &says);
-    // A file that has its own `chaos` leaves the disks open too.
+    // Power failures are also tried if the scenario has its own `chaos` section.
     directory.write("chaos.json", ONE_COPY.replace(r#""expect""#, r#""chaos": {}, "expect""#));
     directory.exits("check chaos.json --seeds 1..12 -j 1 --details", 1, &says);
     let safe = ["Not seen: lost writes", "power failures"];
     directory.exits("check one.json --seeds 1..12 -j 1 --details --set cluster.storage.flush=before_ack", 0, &safe);
     let untried = ["Not seen: lost writes", r#"power failures --set 'chaos.crash={"disk":{"tail_lost":1}}'"#];
     directory.exits("check one.json --seeds 1..12 -j 1 --details --set chaos.crash.disk.kept=1", 0, &untried);
-    // What a power failure breaks is not guaranteed, so `all` raises no alarm.
+    // Properties that a power failure violates are not guaranteed, so `all` passes.
     directory.exits("check one.json --seeds 1..12 -j 1 --details --set expect=[]", 0, &["Lost writes in"]);
 }
 
@@ -98,15 +98,17 @@ fn each_option_suggested_for_an_untried_fault_injects_it() {
     let first = printed_json(&directory, &format!("{check} --set chaos.present=0"));
     let untried = first["faults"]["not_tried"].as_object().expect("it lists them");
     assert_eq!(untried.len(), 11, "{untried:?}");
-    for (fault, how) in untried {
-        let how = how.as_str().expect("it is a text");
-        let options = match how.strip_prefix("in \"script\": ") {
+    for (fault, advice) in untried {
+        let advice = advice.as_str().expect("it is a text");
+        let options = match advice.strip_prefix("in \"script\": ") {
             Some(step) => format!("--set script=[{}] --set clients.app.count=5", step.replace(' ', "")),
-            None => format!("{how} --set chaos.present=1 --set duration=30s --set clients.app.arrival.closed.think=1s"),
+            None => {
+                format!("{advice} --set chaos.present=1 --set duration=30s --set clients.app.arrival.closed.think=1s")
+            }
         };
         let again = printed_json(&directory, &format!("{check} {options}"));
         assert!(again["faults"]["not_tried"].get(fault).is_none(), "{fault}, {options}: {}", again["faults"]);
-        if how.starts_with("--set") {
+        if advice.starts_with("--set") {
             assert_eq!(again["unsettled_runs"], 0, "{options} keeps the time to recover");
         }
     }
@@ -118,7 +120,7 @@ fn check_counts_the_anomalies_and_failures_of_a_scripted_scenario_exactly() {
     let check = printed_json(&directory, "check story.json --seeds 1..3");
     let row = |harm: &Json| json!([harm["kind"], harm["runs_with"], harm["total"], harm["operations"]]);
     let rows: Vec<Json> = check["harms"].as_array().expect("it has harms").iter().map(row).collect();
-    // In each of three runs: two gets are answered, one of them to the writer, and the last of five operations fails.
+    // In each of three runs, two gets succeed (one is the writer's), and the last of five operations fails.
     let expected = json!([
         ["stale_reads", 3, 6, 6],
         ["own_writes_missed", 3, 3, 3],
@@ -131,12 +133,12 @@ fn check_counts_the_anomalies_and_failures_of_a_scripted_scenario_exactly() {
     assert_eq!((&check["faults"]["tried"], &check["faults"]["down_at_once"]), (&json!({ "crash": 3 }), &json!(2)));
     // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.
     assert_eq!(check["faults"]["share_of_time"], 0.5);
-    // Without time to recover, replicas that a repair may mend are no finding, and are not hidden either.
-    let hasty = r#"check story.json --seeds 1 --set settle=0s --set cluster.anti_entropy={"every":"1h"}"#;
-    let screen = directory.screen(hasty, 0);
+    // Without settle time, divergence that a repair could still fix is mentioned, but not reported as a harm.
+    let no_settle = r#"check story.json --seeds 1 --set settle=0s --set cluster.anti_entropy={"every":"1h"}"#;
+    let screen = directory.screen(no_settle, 0);
     assert_line(&screen, &["converge", "`settle`", "1 run"]);
-    let said = one_line(&screen);
-    assert!(!said.contains("eplicas that stay different"), "{said}");
+    let flattened = one_line(&screen);
+    assert!(!flattened.contains("eplicas that stay different"), "{flattened}");
 }
 
 #[test]
@@ -155,16 +157,16 @@ fn check_lists_each_anomaly_with_a_command_and_an_expectation_that_reproduce_it(
     assert!(junit.contains(r#"<testcase classname="weak" name="harm: lost writes""#), "{junit}");
 
     let check = printed_json(&directory, "check weak.json --seeds 1..6");
-    for seen in check["harms"].as_array().expect("it has harms") {
-        let [kind, repeat, assertion] = ["kind", "command", "assertion"].map(|key| seen[key].as_str().expect(key));
-        assert!(details.contains(repeat) && details.contains(assertion), "{seen}");
+    for entry in check["harms"].as_array().expect("it has harms") {
+        let [kind, repeat, assertion] = ["kind", "command", "assertion"].map(|key| entry[key].as_str().expect(key));
+        assert!(details.contains(repeat) && details.contains(assertion), "{entry}");
         assert_eq!(harm(&printed_json(&directory, repeat), kind)["runs_with"], 1, "{repeat}");
         let pasted = NO_REPAIR.replace(r#""clients""#, &format!(r#""expect": [ {assertion} ], "clients""#));
         directory.write("pasted.json", pasted);
         let asserted = printed_json(&directory, "check pasted.json --seeds 1..6");
         assert_eq!(
             (&asserted["seeds"]["failing"], &asserted["failing"][0]["seed"]),
-            (&seen["runs_with"], &seen["seed"])
+            (&entry["runs_with"], &entry["seed"])
         );
     }
 }

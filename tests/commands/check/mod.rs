@@ -1,5 +1,5 @@
-//! `check`: its output is the same with any number of jobs, every seed can be reproduced, and each violation comes with
-//! a command that reproduces it.
+//! Tests for `check`: its output is independent of the job count, every seed is reproducible, and each violation comes
+//! with a command that reproduces it.
 
 #![allow(clippy::disallowed_methods, reason = "tests start the program and look at what it printed")]
 
@@ -27,12 +27,12 @@ use crate::common::{
     Folder, assert_has_all, assert_line, copy_of, first_lines, folder, folder_with_scenario, read, run, status, text,
 };
 
-/// A file of one's own: no faults, and an expectation that random ones break.
+/// A user scenario without faults, with an expectation that random faults violate.
 const OWN: &str = r#"{ "version": 1, "duration": "20s", "settle": "5s", "cluster": { "nodes": 5, "versioning": "dotted" },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 10 } } } ],
   "expect": [ { "metric": "faults.hits", "equals": 0 } ] }"#;
 
-/// All nodes crash and stay so.
+/// All nodes crash and never restart.
 const DEAD: &str = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 },
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "5/s" } } } ],
   "script": [ { "at": "2s", "crash": { "nodes": "all" } } ],
@@ -52,11 +52,11 @@ fn json_output(folder: &Folder, command: &str) -> Json {
 #[test]
 fn five_seeds_of_the_default_profile_give_the_same_output_with_any_number_of_jobs() {
     let directory = folder(&[]);
-    let one = run(&["check", "--seeds", "16..20", "--details", "-j", "1"], directory.path());
-    let two = run(&["check", "--seeds", "16..20", "--details", "-j", "2"], directory.path());
-    assert!(matches!(status(&one), 0 | 3), "{}{}", text(&one.stdout), text(&one.stderr));
-    assert_eq!((status(&one), text(&one.stdout)), (status(&two), text(&two.stdout)));
-    let printed = text(&one.stdout);
+    let serial = run(&["check", "--seeds", "16..20", "--details", "-j", "1"], directory.path());
+    let parallel = run(&["check", "--seeds", "16..20", "--details", "-j", "2"], directory.path());
+    assert!(matches!(status(&serial), 0 | 3), "{}{}", text(&serial.stdout), text(&serial.stderr));
+    assert_eq!((status(&serial), text(&serial.stdout)), (status(&parallel), text(&parallel.stdout)));
+    let printed = text(&serial.stdout);
     assert!(printed.contains("5 seeds, 0 failing; digest "), "{printed}");
     let row = |name: &str| -> Vec<u64> {
         let line =
@@ -77,18 +77,18 @@ fn run_with_chaos_reproduces_the_digest_of_a_checked_seed() {
         let range = format!("{seed}..{seed}");
         let mut check = vec!["check", "--format", "json", "--seeds", &range];
         check.extend(file);
-        let seen = json(&run(&check, directory.path()));
-        if let Some(failure) = seen["failing"].get(0) {
+        let report = json(&run(&check, directory.path()));
+        if let Some(failure) = report["failing"].get(0) {
             assert!(failure["drawn"].as_object().is_some_and(|drawn| !drawn.is_empty()), "{failure}");
         }
         let seed = seed.to_string();
         let out = format!("out-{}-{seed}", file.unwrap_or("none"));
-        let mut again = vec!["run", "--chaos", "--seed", &seed, "--format", "json", "--out", &out];
-        again.extend(file);
-        let again = json(&run(&again, directory.path()));
-        assert_eq!(seen["digest"], again["digest"], "{file:?} {seed}");
+        let mut rerun = vec!["run", "--chaos", "--seed", &seed, "--format", "json", "--out", &out];
+        rerun.extend(file);
+        let rerun = json(&run(&rerun, directory.path()));
+        assert_eq!(report["digest"], rerun["digest"], "{file:?} {seed}");
         let plain = ["run", "own.json", "--seed", &seed, "--format", "json", "--out", "plain", "--force"];
-        assert_ne!(json(&run(&plain, directory.path()))["digest"], again["digest"], "chaos makes a difference");
+        assert_ne!(json(&run(&plain, directory.path()))["digest"], rerun["digest"], "chaos makes a difference");
     }
 }
 
@@ -97,16 +97,16 @@ fn the_command_of_a_failing_seed_leaves_earlier_results_alone() {
     let directory = folder(&[("own.json", &OWN.replace("20s", "2s"))]);
     directory.ok("run own.json --set expect=[]");
     let plain = directory.files("results/own/run-1");
-    for (nodes, place) in [(5, "run-1-chaos-1"), (4, "run-1-chaos-2")] {
+    for (nodes, out_dir) in [(5, "run-1-chaos-1"), (4, "run-1-chaos-2")] {
         let command = format!("run own.json --chaos --seed 1 --set expect=[] --set cluster.nodes={nodes}");
-        directory.exits(&command, 0, &[place]);
+        directory.exits(&command, 0, &[out_dir]);
     }
     assert_eq!(directory.files("results/own/run-1"), plain);
 }
 
 #[test]
 fn progress_counts_a_seed_before_the_next_one_runs() {
-    /// The seeds that are done, and those that were when a run last reported.
+    /// The number of finished seeds, and its value when a run last reported progress.
     #[derive(Default)]
     struct Watcher(AtomicU64, AtomicU64);
     impl Host for Watcher {
@@ -143,14 +143,14 @@ fn a_violated_expectation_is_reported_with_a_command_that_reproduces_it() {
     again.extend(["--out", "again"]);
     assert_eq!(status(&run(&again, path)), 1, "the command breaks it again: {command}");
 
-    // As it is, nothing goes wrong in it.
+    // With `--as-is`, no faults are injected and nothing fails.
     let held = run(
         &["check", "own.json", "--seeds", "1..3", "--as-is", "--set", "expect.0.metric=ops.failures.timeout"],
         path,
     );
     assert!(matches!(status(&held), 0 | 3), "{}{}", text(&held.stdout), text(&held.stderr));
 
-    // Of all seeds together.
+    // An expectation aggregated over all seeds.
     let mean = r#"expect=[{ "metric": "ops.count", "above": 100000, "over": "mean" }]"#;
     let broken = run(&["check", "own.json", "--seeds", "1..2", "--set", mean], path);
     let printed = text(&broken.stdout);
@@ -214,9 +214,9 @@ fn coverage_points_can_be_used_in_expectations() {
     let marks = r#"{ "metric": "marks.hint_stored", "above": 0 }, { "metric": "marks.hint_delivered", "above": 0 },
       { "metric": "marks.true_suspicion", "above": 0 }, { "metric": "marks.hint_expired", "equals": 0 }"#;
     let crash = r#""script": [ { "at": "5s", "for": "5s", "crash": { "nodes": "n1" } } ], "expect""#;
-    let own = OWN.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
-    let own = own.replace(r#""get""#, r#""put""#).replace(r#""settle": "5s""#, r#""settle": "15s""#);
-    let directory = folder(&[("own.json", &own)]);
+    let scenario = OWN.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, marks).replace(r#""expect""#, crash);
+    let scenario = scenario.replace(r#""get""#, r#""put""#).replace(r#""settle": "5s""#, r#""settle": "15s""#);
+    let directory = folder(&[("own.json", &scenario)]);
     let output = run(&["run", "own.json", "--set", "clients.users.mix.update=1"], directory.path());
     assert_eq!(status(&output), 0, "{}{}", text(&output.stdout), text(&output.stderr));
 }
@@ -240,12 +240,15 @@ fn bad_usage_is_refused() {
             &OWN.replace(r#"{ "metric": "faults.hits", "equals": 0 }"#, r#"{ "property": "newest_write_wins" }"#),
         ),
     ]);
-    let refused = |arguments: &[&str], says: &str| {
+    let refused = |arguments: &[&str], expected: &str| {
         let output = run(arguments, directory.path());
-        let said = text(&output.stderr);
-        assert_eq!(status(&output), 2, "{arguments:?}: {said}");
+        let stderr = text(&output.stderr);
+        assert_eq!(status(&output), 2, "{arguments:?}: {stderr}");
         assert!(output.stdout.is_empty(), "{arguments:?}: {}", text(&output.stdout));
-        assert!(said.contains(says) && !said.contains("panicked"), "{arguments:?}: {said:?} does not say {says:?}");
+        assert!(
+            stderr.contains(expected) && !stderr.contains("panicked"),
+            "{arguments:?}: {stderr:?} does not say {expected:?}"
+        );
     };
     refused(&["check", "--seeds", "5..3"], "reversed");
     refused(&["check", "--seeds=-1"], "--seeds");
@@ -287,8 +290,8 @@ fn list_describes_every_coverage_point() {
     assert_line(&printed, &["hint_stored", "stand-in"]);
 }
 
-/// In this seed a former owner redirects a write to a suspected pending replica, which had not been asked. The new
-/// answer takes the place of the former owner's, so the two count once.
+/// In this seed, a former owner redirects a write to a suspected pending replica that had not been contacted. Its
+/// response replaces the former owner's, so the two count once.
 #[test]
 fn a_redirect_to_a_pending_replica_raises_no_false_alarm() {
     let directory = folder(&[]);

@@ -1,4 +1,5 @@
-//! The built-in profile of `check` draws every field and every word of the format, except those listed here.
+//! Tests that the built-in `check` profile generates every field and keyword of the scenario format, except those
+//! listed here.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,7 @@ use serde_json::Value as Json;
 
 pub const SEEDS: u64 = 3_000;
 
-/// What no seed draws, with all that is below it, and why.
+/// Paths that no seed generates, grouped by reason. Each path also covers its descendants.
 const NOT_DRAWN: &[(&str, &[&str])] = &[
     (
         "it does not change a run",
@@ -128,7 +129,8 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// Values whose forms are not listed. Distributions have their tests in `kernel`, and the spellings of levels in `stores`.
+/// Returns whether a schema definition is left unexpanded. Distributions are tested in `kernel`, and level notations in
+/// `stores`.
 fn is_leaf(definition: &str) -> bool {
     definition.starts_with("DistSpec") || ["Selector", "Duration", "Name", "Level", "Need"].contains(&definition)
 }
@@ -137,7 +139,7 @@ fn below(path: &str, name: &str) -> String {
     if path.is_empty() { name.into() } else { format!("{path}.{name}") }
 }
 
-/// The fields and words of the format as paths, and those of them that are defaults.
+/// The paths of all fields and keywords in the schema, and the subset that are defaults.
 #[derive(Default)]
 struct Format {
     paths: BTreeSet<String>,
@@ -147,7 +149,7 @@ struct Format {
 impl Format {
     fn add(&mut self, root: &Json, schema: &Json, path: &str) {
         if let Some(name) =
-            schema["$ref"].as_str().and_then(|place| place.rsplit('/').next()).filter(|name| !is_leaf(name))
+            schema["$ref"].as_str().and_then(|reference| reference.rsplit('/').next()).filter(|name| !is_leaf(name))
         {
             self.add(root, &root["$defs"][name], path);
         }
@@ -162,24 +164,25 @@ impl Format {
             add_said(&field["default"], &path, &mut self.defaults);
             self.paths.insert(path);
         }
-        for element in [&schema["items"], &schema["additionalProperties"]].into_iter().filter(|it| it.is_object()) {
+        for element in [&schema["items"], &schema["additionalProperties"]].into_iter().filter(|child| child.is_object())
+        {
             self.add(root, element, path);
         }
     }
 }
 
-/// Adds the fields and words below a path that a value has.
-pub fn add_said(value: &Json, path: &str, said: &mut BTreeSet<String>) {
+/// Adds the path of every field and keyword in `value` to `paths`, prefixed with `path`.
+pub fn add_said(value: &Json, path: &str, paths: &mut BTreeSet<String>) {
     match value {
-        Json::String(word) => _ = said.insert(below(path, word)),
-        Json::Array(elements) => elements.iter().for_each(|element| add_said(element, path, said)),
+        Json::String(word) => _ = paths.insert(below(path, word)),
+        Json::Array(elements) => elements.iter().for_each(|element| add_said(element, path, paths)),
         Json::Object(named) if path == "windows" && !named.contains_key("from") => {
-            named.values().for_each(|window| add_said(window, path, said))
+            named.values().for_each(|window| add_said(window, path, paths))
         }
         Json::Object(fields) => {
             for (name, value) in fields {
-                said.insert(below(path, name));
-                add_said(value, &below(path, name), said);
+                paths.insert(below(path, name));
+                add_said(value, &below(path, name), paths);
             }
         }
         _ => {}
@@ -189,17 +192,17 @@ pub fn add_said(value: &Json, path: &str, said: &mut BTreeSet<String>) {
 fn drawn() -> BTreeSet<String> {
     let source = built_in();
     let swarm = Swarm::read(&source, &[], Additions::Chaos).expect("the profile is valid");
-    let mut said = BTreeSet::new();
-    add_said(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut said);
+    let mut paths = BTreeSet::new();
+    add_said(&serde_json::from_str(include_str!("../../../scenarios/check.json")).unwrap(), "", &mut paths);
     for (path, value) in (1..=SEEDS).flat_map(|seed| swarm.drawn(seed)) {
-        let mut above = String::new();
+        let mut prefix = String::new();
         for name in path.split('.').filter(|name| !["users", "readers"].contains(name)) {
-            above = below(&above, name);
-            said.insert(above.clone());
+            prefix = below(&prefix, name);
+            paths.insert(prefix.clone());
         }
-        add_said(&value.to_json(), &above, &mut said);
+        add_said(&value.to_json(), &prefix, &mut paths);
     }
-    said
+    paths
 }
 
 #[test]
@@ -208,16 +211,17 @@ fn random_scenarios_cover_every_field_or_list_it_with_a_reason() {
     assert_covers_the_format(&drawn(), NOT_DRAWN, "src/scenario/swarm/variety.rs");
 }
 
-pub fn assert_covers_the_format(drawn: &BTreeSet<String>, not_drawn: &[(&str, &[&str])], generator: &str) {
+pub fn assert_covers_the_format(generated: &BTreeSet<String>, exempt: &[(&str, &[&str])], generator: &str) {
     let (root, mut format) = (schema(), Format::default());
     format.add(&root, &root, "");
-    let is_below =
-        |path: &str, above: &str| path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-    let listed = || not_drawn.iter().flat_map(|(_, paths)| paths.iter().copied());
+    let is_below = |path: &str, prefix: &str| {
+        path.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    };
+    let exempt_paths = || exempt.iter().flat_map(|(_, paths)| paths.iter().copied());
     let missing: Vec<&String> =
-        format.paths.iter().filter(|path| !drawn.contains(*path) && !format.defaults.contains(*path)).collect();
-    let unlisted: Vec<_> = missing.iter().filter(|path| !listed().any(|above| is_below(path, above))).collect();
+        format.paths.iter().filter(|path| !generated.contains(*path) && !format.defaults.contains(*path)).collect();
+    let unlisted: Vec<_> = missing.iter().filter(|path| !exempt_paths().any(|prefix| is_below(path, prefix))).collect();
     assert!(unlisted.is_empty(), "draw these in {generator}, or list them with a reason: {unlisted:?}");
-    let needless: Vec<_> = listed().filter(|above| !missing.iter().any(|path| is_below(path, above))).collect();
+    let needless: Vec<_> = exempt_paths().filter(|prefix| !missing.iter().any(|path| is_below(path, prefix))).collect();
     assert!(needless.is_empty(), "these are drawn, or no longer in the format: {needless:?}");
 }

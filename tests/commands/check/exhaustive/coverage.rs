@@ -1,4 +1,4 @@
-//! Stories reach what a script with one fault reaches, and their violations are reported early.
+//! Tests that `check --exhaustive` finds the violations that a single-fault script can cause, and reports them early.
 
 use serde_json::{Value as Json, json};
 
@@ -8,12 +8,12 @@ use crate::common::{folder, status, text};
 #[test]
 #[ignore = "slow"]
 fn a_write_may_reach_only_a_quorum_of_the_nearer_region() {
-    let place = gate_scenarios();
-    place.exits("run each-quorum-scripted.json", 1, &["stale.reads"]);
+    let dir = gate_scenarios();
+    dir.exits("run each-quorum-scripted.json", 1, &["stale.reads"]);
     let check = "check each-quorum.json --exhaustive --faults";
-    place.exits(&format!("{check} 1"), 1, &["1 fault"]);
-    place.ok(&format!("{check} 0"));
-    place.ok(&format!("{check} 1 --set cluster.storage.flush=before_ack"));
+    dir.exits(&format!("{check} 1"), 1, &["1 fault"]);
+    dir.ok(&format!("{check} 0"));
+    dir.ok(&format!("{check} 1 --set cluster.storage.flush=before_ack"));
 }
 
 #[test]
@@ -36,9 +36,9 @@ const PARTIAL_QUORUMS: &str = r#"{ "version": 2, "duration": "1s",
 
 #[test]
 fn a_violation_is_announced_once_on_standard_error() {
-    let place = folder(&[("s.json", PARTIAL_QUORUMS)]);
+    let dir = folder(&[("s.json", PARTIAL_QUORUMS)]);
     for (option, count) in [("", 1), ("--quiet", 0)] {
-        let errors = text(&place.run(&format!("check s.json --exhaustive --faults 0 {option}")).stderr);
+        let errors = text(&dir.run(&format!("check s.json --exhaustive --faults 0 {option}")).stderr);
         assert_eq!(errors.matches("stale.reads").count(), count, "{errors}");
         assert!(!errors.contains("lost.writes"), "{errors}");
     }
@@ -46,9 +46,9 @@ fn a_violation_is_announced_once_on_standard_error() {
 
 #[test]
 fn fail_fast_names_the_unfinished_properties_with_any_number_of_jobs() {
-    let place = folder(&[("s.json", PARTIAL_QUORUMS)]);
+    let dir = folder(&[("s.json", PARTIAL_QUORUMS)]);
     let check = "check s.json --exhaustive --axis w=1,2 --fail-fast";
-    let [serial, parallel] = [1, 5].map(|jobs| place.run(&format!("{check} 1 --format json -j {jobs}")));
+    let [serial, parallel] = [1, 5].map(|jobs| dir.run(&format!("{check} 1 --format json -j {jobs}")));
     assert_eq!(status(&serial), 1);
     assert_eq!(serial, parallel);
 
@@ -58,8 +58,8 @@ fn fail_fast_names_the_unfinished_properties_with_any_number_of_jobs() {
     assert_eq!(statuses, json!(["broken", "inconclusive", "inconclusive", "inconclusive"]));
     assert_eq!(report["interrupted"], false);
     for format in ["text", "markdown", "junit"] {
-        let said = place.exits(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
-        assert!(!said.contains("budget"), "{said}");
+        let output = dir.exits(&format!("{check} 1 --format {format}"), 1, &["unfinished", "lost.writes"]);
+        assert!(!output.contains("budget"), "{output}");
     }
-    assert!(!place.exits(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));
+    assert!(!dir.exits(&format!("{check} 3 --faults 0"), 1, &[]).contains("unfinished"));
 }

@@ -1,5 +1,6 @@
-//! Draws scenarios for the exhaustive search. A third have a store, and a third several groups. The unit tests of the search
-//! have this file too, so it uses nothing of the suite but its dice.
+//! Generates random scenarios for the exhaustive search. A third use a store, and a third have several client groups.
+//!
+//! The search's unit tests also include this file, so it must use nothing from the suite except `Dice`.
 
 use serde_json::{Value as Json, json};
 
@@ -19,12 +20,12 @@ const PROPERTIES: [&str; 11] = [
     "writes_follow_reads",
 ];
 
-/// The numbers in `STORY_SCENARIOS`, as `1..300`, or else the first `usual`.
+/// Returns the range in `STORY_SCENARIOS`, such as `1..300`, or else `1..=default_count`.
 #[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
-pub fn numbers(usual: u64) -> std::ops::RangeInclusive<u64> {
+pub fn numbers(default_count: u64) -> std::ops::RangeInclusive<u64> {
     let given = std::env::var("STORY_SCENARIOS").ok();
     let ends = given.as_ref().map(|range| range.split_once("..").unwrap());
-    ends.map_or(1..=usual, |(first, last)| first.parse().unwrap()..=last.parse().unwrap())
+    ends.map_or(1..=default_count, |(first, last)| first.parse().unwrap()..=last.parse().unwrap())
 }
 
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
@@ -36,8 +37,10 @@ fn is_one_in(dice: &mut Dice, ways: u64) -> bool {
     dice.between(1, ways) == 1
 }
 
-/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can end. Above 1,000, every even
-/// number has three replicas in each of two regions, which takes too long for CI.
+/// Generates the scenario with the given number.
+///
+/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can finish. Otherwise, even
+/// numbers above 1,000 have three replicas in each of two regions, which takes too long for CI.
 pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let dice = &mut Dice::new(number);
     let (property, has_store) = (dice.pick(&PROPERTIES), number.is_multiple_of(3));
@@ -126,7 +129,7 @@ fn cluster(dice: &mut Dice, has_store: bool, is_tiny: bool) -> Json {
     cluster
 }
 
-/// Two classes of faults, the first of which may hit only one `place`.
+/// Generates a `chaos` section with two fault classes. The first may be restricted to `place`.
 fn chaos(dice: &mut Dice, place: &str) -> Json {
     let (mut chaos, mut classes) = (json!({ "present": 1, "down_at_once": 2 }), Vec::new());
     while classes.len() < 2 {

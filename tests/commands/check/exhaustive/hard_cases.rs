@@ -1,4 +1,5 @@
-//! Violations that are easy to prune away, searches that end early, and explanations that are easy to get wrong.
+//! Edge cases of `check --exhaustive`: violations that are easy to prune by mistake, searches that end early, and
+//! explanations that are easy to get wrong.
 
 use std::process::Output;
 
@@ -10,18 +11,18 @@ fn with(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/stories/{name}")))])
 }
 
-fn command(place: &Folder, arguments: &str) -> std::process::Command {
+fn command(dir: &Folder, arguments: &str) -> std::process::Command {
     let mut command = std::process::Command::new(tested_program());
-    command.args(["check", "--exhaustive"]).args(arguments.split(' ')).current_dir(place.path());
+    command.args(["check", "--exhaustive"]).args(arguments.split(' ')).current_dir(dir.path());
     command
 }
 
-fn report_in(place: &Folder, arguments: &str) -> Json {
-    let output: Output = command(place, arguments).args(["--format", "json"]).output().unwrap();
+fn report_in(dir: &Folder, arguments: &str) -> Json {
+    let output: Output = command(dir, arguments).args(["--format", "json"]).output().unwrap();
     serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", printed(&output)))
 }
 
-/// `arguments` begin with the name of a file.
+/// Runs the search and returns its JSON report. `arguments` must start with the name of a fixture.
 fn report(arguments: &str) -> Json {
     report_in(&with(arguments.split(' ').next().unwrap()), arguments)
 }
@@ -99,8 +100,8 @@ fn tried_has_only_the_faults_of_stories_that_ran() {
 fn an_interrupted_search_reports_what_it_has_found() {
     let mut file: Json = serde_json::from_str(&read("tests/data/check/stories/all.json")).unwrap();
     (file["expect"], file["sweep"]) = (json!(["regular", "convergence"]), json!({ "axes": { "r": [1, 2] } }));
-    let place = folder(&[("a.json", &file.to_string())]);
-    let mut command = command(&place, "a.json --faults 5 --format junit");
+    let dir = folder(&[("a.json", &file.to_string())]);
+    let mut command = command(&dir, "a.json --faults 5 --format junit");
     command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::null());
     let interrupted_after = |seconds| {
         let mut process = crate::common::Process::start(&mut command);
@@ -142,9 +143,9 @@ fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
         "version": 2, "store": "riak-3", "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
         "keys": { "K": { "first": "n1" } }, "script": script,
     });
-    let place = folder(&[("a.json", &file.to_string())]);
+    let dir = folder(&[("a.json", &file.to_string())]);
     let mut trace = std::process::Command::new(tested_program());
-    let trace = printed(&trace.args(["trace", "a.json"]).current_dir(place.path()).output().unwrap());
+    let trace = printed(&trace.args(["trace", "a.json"]).current_dir(dir.path()).output().unwrap());
     assert!(trace.contains("a stand-in on n1 answered; a stand-in counted"), "{trace}");
     assert!(told("riak-r1.json --faults 1").contains("a stand-in counted"));
 }
@@ -160,7 +161,7 @@ fn finding_of(file: &Json) -> Json {
     report_in(&folder(&[("a.json", &file.to_string())]), "a.json --faults 1")["findings"][0].take()
 }
 
-/// The write is acknowledged by the only node of the east, and is late in the west.
+/// The only node in the east acknowledges the write, which reaches the west late.
 #[test]
 fn a_client_whose_region_is_down_reads_in_another() {
     for (failover, faults) in [("nearest", Some(1)), ("never", None)] {
@@ -181,16 +182,16 @@ fn a_client_whose_region_is_down_reads_in_another() {
 #[test]
 fn a_clock_that_is_behind_undoes_a_delete_and_one_that_is_ahead_buries_a_new_value() {
     let group = |name, mix, node| json!({ "name": name, "rate": "9/s", "mix": mix, "routing": { "load_balancer": { "among": node } } });
-    for (property, way) in [("no_resurrected_deletes", "behind"), ("recreated_keys_survive", "ahead")] {
+    for (property, direction) in [("no_resurrected_deletes", "behind"), ("recreated_keys_survive", "ahead")] {
         let file = json!({
             "version": 2, "duration": "10s", "chaos": { "faults": ["skew"], "skew": { "among": "n2" } }, "expect": [property],
             "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } },
             "clients": [group("a", json!({ "put": 1, "get": 1 }), "n1"), group("b", json!({ "delete": 1 }), "n2")],
         });
         let finding = finding_of(&file);
-        let is_told =
-            finding["steps"].to_string().contains(way) && finding["cause"].to_string().contains("higher timestamp");
-        assert!(finding["faults"] == 1 && is_told, "{finding}");
+        let is_reported = finding["steps"].to_string().contains(direction)
+            && finding["cause"].to_string().contains("higher timestamp");
+        assert!(finding["faults"] == 1 && is_reported, "{finding}");
     }
 }
 
@@ -210,14 +211,14 @@ fn picks_decide_whom_a_read_asks_and_have_a_notice_where_chance_decides_nothing(
     };
     let cluster = json!({ "nodes": 3, "reads": { "ask": "needed", "order": "random" } });
     for (node, result) in [("n2", "get K: v1"), ("n3", "get K: not found")] {
-        let place =
+        let dir =
             folder(&[("a.json", &json!({ "version": 2, "cluster": cluster, "script": script(node) }).to_string())]);
-        (1..=4).for_each(|seed| drop(place.exits(&format!("trace a.json --seed {seed}"), 0, &[result])));
-        place.exits("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
+        (1..=4).for_each(|seed| drop(dir.exits(&format!("trace a.json --seed {seed}"), 0, &[result])));
+        dir.exits("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
     }
 }
 
-/// 64 partitions do not divide among three nodes, so one node has two of the three that meet at the end of the ring.
+/// 64 partitions do not divide evenly among three nodes, so one node owns two of the three at the ring's wrap-around.
 #[test]
 fn a_node_with_two_replicas_of_the_key_is_a_step() {
     let file = json!({

@@ -1,4 +1,4 @@
-//! `check --exhaustive` finds the fewest faults that violate a property.
+//! Tests that `check --exhaustive` finds the minimum number of faults that violates a property.
 
 mod coverage;
 mod generator;
@@ -26,22 +26,22 @@ fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
 #[test]
 #[ignore = "slow"]
 fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
-    let place = with("power.json");
-    assert!(said(&place, "check power.json --seeds 3").1.contains("--exhaustive"));
-    let (code, text) = said(&place, "check power.json --exhaustive");
+    let dir = with("power.json");
+    assert!(said(&dir, "check power.json --seeds 3").1.contains("--exhaustive"));
+    let (code, text) = said(&dir, "check power.json --exhaustive");
     assert_eq!(code, 1, "{text}");
     assert!(count_with_terms(text.lines(), &["3 faults", "no_lost_acknowledged_writes", "2"]) > 0, "{text}");
     let repeat = text.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).unwrap();
-    let (code, replayed) = said(&place, repeat);
+    let (code, replayed) = said(&dir, repeat);
     assert!(code == 1 && replayed.contains("no_lost_acknowledged_writes: violated"), "{replayed}");
-    assert_eq!(said(&place, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
-    assert_eq!(said(&place, "check power.json --exhaustive --faults 2").0, 0);
-    assert_eq!(said(&place, "check power.json --exhaustive -j 1").1, text);
+    assert_eq!(said(&dir, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
+    assert_eq!(said(&dir, "check power.json --exhaustive --faults 2").0, 0);
+    assert_eq!(said(&dir, "check power.json --exhaustive -j 1").1, text);
 }
 
 #[test]
 fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
-    let place = with("power.json");
+    let dir = with("power.json");
     let marks = [
         ("text", "raise --budget"),
         ("json", r#""status": "inconclusive""#),
@@ -49,7 +49,7 @@ fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
         ("markdown", "Inconclusive"),
     ];
     for (format, mark) in marks {
-        let (code, text) = said(&place, &format!("check power.json --exhaustive --budget 40 --format {format}"));
+        let (code, text) = said(&dir, &format!("check power.json --exhaustive --budget 40 --format {format}"));
         assert!(code == 3 && text.contains(mark), "{text}");
     }
 }
@@ -57,15 +57,12 @@ fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
 #[test]
 #[ignore = "slow"]
 fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
-    let place = with("riak.json");
-    let (code, text) = said(&place, "check riak.json --exhaustive -o out");
+    let dir = with("riak.json");
+    let (code, text) = said(&dir, "check riak.json --exhaustive -o out");
     assert_eq!(code, 1, "{text}");
     assert!(count_with_terms(text.lines(), &["stand-in", "counted", "sloppy"]) > 0, "{text}");
-    assert_eq!(said(&place, "run out/riak-read_your_writes.json -o before").0, 1);
-    assert_eq!(
-        said(&place, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0,
-        0
-    );
+    assert_eq!(said(&dir, "run out/riak-read_your_writes.json -o before").0, 1);
+    assert_eq!(said(&dir, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0, 0);
 }
 
 #[test]
@@ -78,7 +75,7 @@ fn three_lost_disks_make_a_read_of_three_replicas_stale() {
     assert_eq!(story.run().unwrap().status(), Status::Violated);
 }
 
-/// Every copy of a write must be lost. A read misses it if all replicas that are in both quorums have lost it.
+/// Losing a write takes the disks of all its replicas. A read is stale if all replicas in both quorums have lost it.
 #[test]
 #[ignore = "slow"]
 fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
@@ -119,7 +116,7 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
         });
         let check = stories(&file, 1);
         let found = &check.findings()[0];
-        let has_cause = found.cause.as_ref().is_some_and(|own| has_terms(own, cause));
+        let has_cause = found.cause.as_ref().is_some_and(|actual| has_terms(actual, cause));
         assert!(found.faults == Some(faults) && has_cause, "{example}: {}", check.details());
     }
 }
@@ -133,15 +130,15 @@ fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
         let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
         let fewest: Vec<_> = shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)).collect();
         assert_eq!(findings.iter().map(|finding| finding.faults).collect::<Vec<_>>(), fewest);
-        let cells: Vec<_> = fewest.iter().map(|faults| faults.map_or(">3".into(), |it| it.to_string())).collect();
+        let cells: Vec<_> = fewest.iter().map(|faults| faults.map_or(">3".into(), |count| count.to_string())).collect();
         assert!(read("docs/course.md").contains(&format!("|{quorum}|{}|", cells.join("|"))));
     }
 }
 
-/// Tries stories on the configurations that `check` draws without a file, also with each store.
+/// Searches the configurations that the default `check` profile generates, with no store and with each store.
 #[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how far each search has come")]
 fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) {
-    let (place, mut violated) = (folder(&[]), Vec::new());
+    let (dir, mut violated) = (folder(&[]), Vec::new());
     for seed in 1..=configurations {
         let store =
             [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
@@ -149,16 +146,16 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
         let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
         let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
         file["expect"] = json!(["all"]);
-        // With two kinds of operation, and mostly one client, the budget reaches the stories that have a fault.
+        // Two operation types and usually one client keep the search small enough to reach executions with a fault.
         let mut group = file["clients"][0].take();
         let write = ["put", "update", "put", "delete"][seed as usize % 4];
         group["mix"] = json!({ "get": 1, write: 1 });
         group["count"] = json!(if seed % 3 == 0 { 2 } else { 1 });
         file["clients"] = json!([group]);
-        place.write("drawn.json", file.to_string());
+        dir.write("drawn.json", file.to_string());
         let output = Command::new(tested_program())
             .args(["check", "drawn.json", "--exhaustive", "--faults", "1", "--budget", budget])
-            .current_dir(place.path())
+            .current_dir(dir.path())
             .output()
             .unwrap();
         println!("seed {seed}: {}", first_lines(1, &printed(&output)));
@@ -199,8 +196,8 @@ fn one_join_without_data_makes_a_read_of_one_replica_stale() {
     assert_that_one_join_violates("read_your_writes", &cluster, &["owners", "changed"]);
 }
 
-/// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
-/// complete.
+/// The new ring's write quorum and the old ring's read quorum need not overlap while only some nodes know that the join
+/// is complete.
 #[test]
 #[ignore = "slow"]
 fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
@@ -208,7 +205,7 @@ fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
     assert_that_one_join_violates("regular", &cluster, &["only one", "coordinators"]);
 }
 
-/// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.
+/// With N = 2 and W = 1, a write depends on hints alone only if both owners are down.
 #[test]
 fn two_crashes_lose_a_write_whose_hints_expire() {
     for (ttl, faults) in [("2s", Some(2)), ("never", None)] {
@@ -219,14 +216,15 @@ fn two_crashes_lose_a_write_whose_hints_expire() {
         });
         let check = stories(&file, 2);
         assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
-        let is_told =
-            ["a hint that expired", "is down during the following put and wait"].map(|it| check.text().contains(it));
-        assert_eq!(is_told, [faults.is_some(); 2], "{}", check.text());
+        let is_reported = ["a hint that expired", "is down during the following put and wait"]
+            .map(|phrase| check.text().contains(phrase));
+        assert_eq!(is_reported, [faults.is_some(); 2], "{}", check.text());
     }
 }
 
-/// With W = N the put waits for its late message. A get that still began at the old time would overlap it, and could
-/// return the old value without being stale.
+/// With W = N, the put waits for its delayed message. A get that kept its original start time would overlap the put,
+/// and
+/// could return the old value without being stale.
 #[test]
 fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
     let file = json!({
@@ -236,7 +234,7 @@ fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
             { "name": "writers", "arrival": "closed", "mix": { "put": 1 } },
             { "name": "readers", "arrival": "closed", "mix": { "get": 1 } }],
     });
-    let place = folder(&[("story.json", stories(&file, 0).findings()[0].story.as_ref().unwrap())]);
-    place.exits("trace story.json", 0, &["get K: v0"]);
-    place.exits("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
+    let dir = folder(&[("story.json", stories(&file, 0).findings()[0].story.as_ref().unwrap())]);
+    dir.exits("trace story.json", 0, &["get K: v0"]);
+    dir.exits("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
 }

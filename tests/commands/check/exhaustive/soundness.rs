@@ -1,5 +1,6 @@
-//! What holds for any sound search, whatever its answers are. `STORY_SCENARIOS=1..300` sets the scenarios, and `DYNAMO_SIM`
-//! the program.
+//! Metamorphic tests of `check --exhaustive`: relations that any sound search satisfies, whatever its results.
+//!
+//! `STORY_SCENARIOS=1..300` selects the scenarios, and `DYNAMO_SIM` the binary.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::{Command, Output};
@@ -9,23 +10,23 @@ use serde_json::Value as Json;
 use super::generator;
 use crate::common::{Folder, folder, printed, search_size, status, tested_program};
 
-/// A search that needs more stories is too large.
+/// A search that needs more executions than this is skipped as too large.
 const BUDGET: &str = "6000";
 
-/// The fewest faults of a search that found none.
+/// The fault count used for a search that found no violation with up to one fault.
 const MORE: u64 = 2;
 
-fn run(place: &Folder, file: &Json, arguments: &[&str]) -> Output {
-    place.write("a.json", file.to_string());
+fn run(dir: &Folder, file: &Json, arguments: &[&str]) -> Output {
+    dir.write("a.json", file.to_string());
     let mut command = Command::new(tested_program());
-    let output = command.args(arguments).args(["a.json", "-j", "1"]).current_dir(place.path()).output().unwrap();
+    let output = command.args(arguments).args(["a.json", "-j", "1"]).current_dir(dir.path()).output().unwrap();
     assert!(status(&output) <= 3, "{file}\n{}", printed(&output));
     output
 }
 
-/// The fewest faults, up to one, and what was not tried; or why there is no answer.
-fn fewest(place: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
-    let output = run(place, file, &["check", "--exhaustive", "--faults", "1", "--budget", BUDGET, "--format", "json"]);
+/// Returns the minimum fault count (searching up to one) and the untried faults, or the reason there is no result.
+fn fewest(dir: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
+    let output = run(dir, file, &["check", "--exhaustive", "--faults", "1", "--budget", BUDGET, "--format", "json"]);
     let report: Json = serde_json::from_slice(&output.stdout).map_err(|_| "invalid")?;
     let finding = &report["findings"][0];
     let fewest = match (finding["faults"].as_u64(), finding["survives"].as_u64()) {
@@ -37,7 +38,7 @@ fn fewest(place: &Folder, file: &Json) -> Result<(u64, String), &'static str> {
     Ok((fewest, report["faults"]["not_tried"].to_string()))
 }
 
-/// Changes that must not lower the fewest faults, each with whether it may raise them.
+/// Returns variants of `file` that must not lower the minimum fault count, as `(name, scenario, may_raise_it)`.
 fn variants(file: &Json) -> Vec<(&'static str, Json, bool)> {
     let with = |change: &dyn Fn(&mut Json)| {
         let mut changed = file.clone();
@@ -51,33 +52,31 @@ fn variants(file: &Json) -> Vec<(&'static str, Json, bool)> {
         })
     };
     let swaps = [("\"n1\"", "\"n2\""), ("rack:r1", "rack:r2"), ("region:east", "region:west")];
-    let swapped = swaps.iter().fold(file.to_string(), |text, (one, other)| text.replace(one, other));
-    // A lone session is in the first region, so the regions are not alike.
+    let swapped = swaps.iter().fold(file.to_string(), |text, (from, to)| text.replace(from, to));
+    // A single session runs in the first region, which makes the regions asymmetric.
     let are_alike =
-        !swapped.contains("region:") || file["clients"].as_array().unwrap().iter().all(|it| it["count"] != 1);
-    let mut all = vec![("fewer kinds", without(0), true), ("fewer kinds", without(1), true)];
-    all.push(("seed", with(&|file| file["seed"] = 77.into()), false));
-    all.push(("names", serde_json::from_str(&swapped).unwrap(), false));
-    all.retain(|(name, changed, _)| changed != file && (are_alike || *name != "names"));
-    all
+        !swapped.contains("region:") || file["clients"].as_array().unwrap().iter().all(|group| group["count"] != 1);
+    let mut cases = vec![("fewer kinds", without(0), true), ("fewer kinds", without(1), true)];
+    cases.push(("seed", with(&|file| file["seed"] = 77.into()), false));
+    cases.push(("names", serde_json::from_str(&swapped).unwrap(), false));
+    cases.retain(|(name, changed, _)| changed != file && (are_alike || *name != "names"));
+    cases
 }
 
-/// The script of a violation by random faults, if `shrink` has reduced one to one key and three operations.
-fn small_violation(place: &Folder, file: &Json) -> Result<Vec<Json>, &'static str> {
-    let output = run(place, file, &["check", "--seeds", "20", "--fail-fast", "1", "--format", "json"]);
+/// Finds a violation with random faults. Returns its script if `shrink` reduces it to one key and at most three
+/// operations.
+fn small_violation(dir: &Folder, file: &Json) -> Result<Vec<Json>, &'static str> {
+    let output = run(dir, file, &["check", "--seeds", "20", "--fail-fast", "1", "--format", "json"]);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
     let seed = report["failing"][0]["seed"].as_u64().ok_or("no violation")?.to_string();
-    let shrunk = run(
-        place,
-        file,
-        &["shrink", "--chaos", "--seed", &seed, "--test", "--budget", "600", "-o", "b.json", "--force"],
-    );
-    let test = (status(&shrunk) == 0).then(|| serde_json::from_str::<Json>(&place.read("b.json")).unwrap());
+    let shrunk =
+        run(dir, file, &["shrink", "--chaos", "--seed", &seed, "--test", "--budget", "600", "-o", "b.json", "--force"]);
+    let test = (status(&shrunk) == 0).then(|| serde_json::from_str::<Json>(&dir.read("b.json")).unwrap());
     let test = test.ok_or("not shrunk")?;
     let mut script = test["script"].as_array().filter(|_| test["clients"].is_null()).ok_or("not shrunk")?.clone();
     script.retain(|step| !step["name"].as_str().is_some_and(|name| name.starts_with("control")));
     let operations: Vec<_> = script.iter().filter_map(operation).collect();
-    let keys = BTreeSet::from_iter(operations.iter().map(|it| it["key"].as_str().or(it.as_str())));
+    let keys = BTreeSet::from_iter(operations.iter().map(|request| request["key"].as_str().or(request.as_str())));
     (operations.len() <= 3 && keys.len() == 1).then_some(script).ok_or("larger")
 }
 
@@ -86,17 +85,18 @@ fn operation(step: &Json) -> Option<&Json> {
 }
 
 fn faults_of(script: &[Json]) -> u64 {
-    let of_step = |step: &Json| match (operation(step), step.get("crash").or(step.get("wipe")).or(step.get("pause"))) {
-        (Some(request), _) => {
-            request.to_string().matches("\"lost\"").count() + usize::from(request.get("reaches").is_some())
-        }
-        (_, Some(hit)) => hit.get("nodes").unwrap_or(hit).as_array().map_or(1, Vec::len),
-        _ => 1,
-    };
-    script.iter().map(of_step).sum::<usize>() as u64
+    let step_faults =
+        |step: &Json| match (operation(step), step.get("crash").or(step.get("wipe")).or(step.get("pause"))) {
+            (Some(request), _) => {
+                request.to_string().matches("\"lost\"").count() + usize::from(request.get("reaches").is_some())
+            }
+            (_, Some(hit)) => hit.get("nodes").unwrap_or(hit).as_array().map_or(1, Vec::len),
+            _ => 1,
+        };
+    script.iter().map(step_faults).sum::<usize>() as u64
 }
 
-/// Whether a script needs something that a report names as not tried.
+/// Returns whether `script` needs a fault that the report lists as not tried.
 fn is_named(script: &[Json], not_tried: &str) -> bool {
     let is_partial = |step: &Json| step["cut"].get("from").is_some() || step["name"].to_string().contains("bridge");
     let has = |action: &str| script.iter().filter(|step| step.get(action).is_some()).count();
@@ -111,31 +111,31 @@ fn is_named(script: &[Json], not_tried: &str) -> bool {
 #[test]
 #[ignore = "slow: a search"]
 fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
-    let (place, mut counts, mut breaches) = (folder(&[]), BTreeMap::<String, u32>::new(), Vec::new());
+    let (dir, mut counts, mut breaches) = (folder(&[]), BTreeMap::<String, u32>::new(), Vec::new());
     let mut count = |what: String| *counts.entry(what).or_default() += 1;
     for number in generator::numbers(search_size(6, 20)) {
         let file = generator::scenario(number, false);
-        let found = fewest(&place, &file);
+        let found = fewest(&dir, &file);
         count(found.as_ref().map_or_else(|why| format!("scenarios: {why}"), |_| "scenarios: finished".into()));
-        let Ok((least, not_tried)) = found else { continue };
+        let Ok((minimum, not_tried)) = found else { continue };
         let mut breach = |what: String| {
-            generator::show(&format!("{number}: {least} faults, but {what}\n{file}\n"));
+            generator::show(&format!("{number}: {minimum} faults, but {what}\n{file}\n"));
             breaches.push(number);
         };
         for (name, changed, may_rise) in variants(&file) {
-            let found = fewest(&place, &changed);
+            let found = fewest(&dir, &changed);
             count(format!("{name}: {}", found.as_ref().map_or_else(|why| *why, |_| "compared")));
             match found {
-                Ok((other, _)) if other < least || other > least && !may_rise => {
+                Ok((other, _)) if other < minimum || other > minimum && !may_rise => {
                     breach(format!("{other} by {name}: {changed}"))
                 }
                 _ => {}
             }
         }
-        let Ok(script) = small_violation(&place, &file).inspect_err(|why| count(format!("random: {why}"))) else {
+        let Ok(script) = small_violation(&dir, &file).inspect_err(|why| count(format!("random: {why}"))) else {
             continue;
         };
-        let is_missed = faults_of(&script) < least;
+        let is_missed = faults_of(&script) < minimum;
         count(format!("random: {}", if is_missed { "named as not tried" } else { "found" }));
         if is_missed && !is_named(&script, &not_tried) {
             breach(format!("random faults find {}", Json::from(script)));

@@ -1,4 +1,4 @@
-//! Sweeps that add seeds as they need them: `choose`, `--precision`, and more seeds for a finished sweep.
+//! Tests for sweeps that add seeds on demand: `choose`, `sweep --precision`, and extending a finished sweep.
 
 mod ranking;
 mod stored_results;
@@ -23,18 +23,18 @@ const FRESH: &str = "choose quick.json --require get.latency.p50<9ms --require s
 const AXIS: &str =
     r#"--set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}] --require ops.success>0.5"#;
 
-/// A part of the note about runs that earlier results already had.
+/// Part of the note that reports runs reused from earlier results.
 const REUSED: &str = "taken from";
 
 fn quick() -> Folder {
     folder(&[("quick.json", QUICK)])
 }
 
-fn opened(place: &Folder, directory: &str) -> Results {
-    Results::open(place.join(directory)).expect("it opens")
+fn opened(dir: &Folder, directory: &str) -> Results {
+    Results::open(dir.join(directory)).expect("it opens")
 }
 
-/// Stops after so many runs.
+/// A host that requests a stop after the given number of run progress reports.
 struct Impatient(AtomicUsize);
 
 impl Host for Impatient {
@@ -53,7 +53,7 @@ impl Host for Impatient {
     }
 }
 
-/// Counts the reports that expect 45 runs, and the others.
+/// Counts the progress reports that expect 45 runs (index 0) and those that do not (index 1).
 #[derive(Default)]
 struct Waiting([AtomicUsize; 2]);
 
@@ -80,24 +80,24 @@ fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
 #[test]
 #[ignore = "slow"]
 fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still_win() {
-    let place = quick();
-    let screen = place.screen(FRESH, 0);
-    assert_line(&screen, &["✓ N=2 R=1 W=2", "cheapest", "not confirmed", "N=2 R=2 W=1"]);
-    assert_has_all(&one_line(&screen), &["get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
-    let results = opened(&place, "results/quick/choose");
+    let dir = quick();
+    let output = dir.screen(FRESH, 0);
+    assert_line(&output, &["✓ N=2 R=1 W=2", "cheapest", "not confirmed", "N=2 R=2 W=1"]);
+    assert_has_all(&one_line(&output), &["get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
+    let results = opened(&dir, "results/quick/choose");
     let answer = results.answer().expect("it was chosen");
     let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
     assert_eq!((answer.settings.len(), seeds(Fit::Meets)), (10, vec![12]), "a bound is met only at the budget");
     assert!(seeds(Fit::Undecided).len() >= 5 && seeds(Fit::Undecided).iter().all(|seeds| *seeds == 5));
     assert_eq!(seeds(Fit::Fails).iter().min(), Some(&5));
     assert_eq!(results.digests().len(), answer.settings.iter().map(|setting| setting.seeds).sum::<usize>());
-    place.ok("plot results/quick/choose --format svg");
-    place.ok("report results/quick/choose");
+    dir.ok("plot results/quick/choose --format svg");
+    dir.ok("report results/quick/choose");
     let by_writes = format!("{FRESH} --by put.latency.p50");
-    let screen = place.screen(&by_writes, 0);
-    assert_line(&screen, &["✓ N=3 R=3 W=1", "lowest", "put.latency.p50"]);
-    assert_line(&screen, &[REUSED]);
-    place.exits(
+    let output = dir.screen(&by_writes, 0);
+    assert_line(&output, &["✓ N=3 R=3 W=1", "lowest", "put.latency.p50"]);
+    assert_line(&output, &[REUSED]);
+    dir.exits(
         &format!("{FRESH} --set cluster.replication.n=3 -o three"),
         0,
         &["6 settings", "N=3 R=1 W=3 is the cheapest"],
@@ -106,24 +106,24 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still
 
 #[test]
 fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
-    let place = quick();
-    place.exits(
+    let dir = quick();
+    dir.exits(
         "choose quick.json --set n=2 -o own --details",
         1,
         &["No setting meets the bound", "× 5 seeds", "get.count"],
     );
-    // No 600 gets can show that under one in a thousand is slow.
-    place.exits(
+    // About 600 gets are too few to show that fewer than one in a thousand is slow.
+    dir.exits(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,
         &["too few samples: 620 of 10,000; add seeds"],
     );
-    place.exits(
+    dir.exits(
         "choose quick.json --require recovery.time<1s --set n=2 -o none --details",
         3,
         &["× 5 seeds", "recovery.time: no data"],
     );
-    place.exits(
+    dir.exits(
         "choose quick.json --require regular --budget 5 -o regular",
         0,
         &["N=2 R=1 W=2 is the cheapest", "regular: cannot hold"],
@@ -133,112 +133,115 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
 #[test]
 #[ignore = "slow"]
 fn choose_writes_the_same_bytes_with_any_jobs_interruptions_and_workers() {
-    let place = quick();
-    place.ok(&format!("{FRESH} -j 1 -o one"));
-    let one = place.files("one");
-    place.ok(&format!("{FRESH} -j 3 -o three"));
-    assert_same_files(&one, &place.files("three"));
+    let dir = quick();
+    dir.ok(&format!("{FRESH} -j 1 -o one"));
+    let serial = dir.files("one");
+    dir.ok(&format!("{FRESH} -j 3 -o three"));
+    assert_same_files(&serial, &dir.files("three"));
 
-    let scenario = Scenario::load(place.join("quick.json")).and_then(|file| file.require("get.latency.p50<9ms"));
+    let scenario = Scenario::load(dir.join("quick.json")).and_then(|file| file.require("get.latency.p50<9ms"));
     let scenario = scenario.and_then(|scenario| scenario.require("stale.reads=0")).expect("they are bounds").budget(12);
-    scenario.choose().and_then(|choice| choice.save(place.join("memory"))).expect("it is saved");
-    assert_same_files(&one, &place.files("memory"));
+    scenario.choose().and_then(|choice| choice.save(dir.join("memory"))).expect("it is saved");
+    assert_same_files(&serial, &dir.files("memory"));
 
     let plan = scenario.plan_choice().expect("it is valid");
-    let stopped = Destination::new(place.join("stopped")).existing(Existing::ResumeIfInterrupted);
+    let stopped = Destination::new(dir.join("stopped")).existing(Existing::ResumeIfInterrupted);
     for runs in [20, 35] {
-        let ended = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
+        let result = plan.clone().host(Arc::new(Impatient(runs.into()))).sweep_into(stopped.clone());
         assert!(
-            matches!(&ended, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
-            "{ended:?}"
+            matches!(&result, Err(Error::Interrupted(text)) if text.contains("`choose` with the same")),
+            "{result:?}"
         );
     }
-    place.refused(&format!("{FRESH} -o stopped"), 4, "--resume");
-    place.ok(&format!("{FRESH} --resume -o stopped"));
-    assert_same_files(&one, &place.files("stopped"));
+    dir.refused(&format!("{FRESH} -o stopped"), 4, "--resume");
+    dir.ok(&format!("{FRESH} --resume -o stopped"));
+    assert_same_files(&serial, &dir.files("stopped"));
 
-    let (mut writer, worker) = (plan.begin_sweep(place.join("workers")).expect("it begins"), plan.worker());
+    let (mut writer, worker) = (plan.begin_sweep(dir.join("workers")).expect("it begins"), plan.worker());
     let early = worker.simulate(dynamo_sim::Job { setting: 0, seed: 6 }, &Threads(1)).expect("it runs");
     assert!(writer.add(&early).is_err(), "the first round does not ask for it");
     while let jobs @ [_, ..] = &writer.pending()[..] {
         jobs.iter().rev().try_for_each(|job| writer.add(&worker.simulate(*job, &Threads(1))?)).expect("they are added");
     }
     writer.finish().expect("it is complete");
-    assert_same_files(&one, &place.files("workers"));
+    assert_same_files(&serial, &dir.files("workers"));
 }
 
 #[test]
 #[ignore = "slow"]
 fn precision_adds_ten_seeds_at_a_time_until_it_is_reached_or_the_budget_ends() {
-    let place = quick();
+    let dir = quick();
     let sweep = format!("sweep quick.json {AXIS}");
-    place.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
-    let precision = opened(&place, "two").precision().expect("it was asked for");
+    dir.exits(&format!("{sweep} --precision 2% -j 1 -o two"), 0, &["known to within 2%", "±"]);
+    let precision = opened(&dir, "two").precision().expect("it was asked for");
     for setting in &precision.settings {
         assert!(setting.reached && setting.seeds > 40 && setting.seeds % 10 == 0, "{setting:?}");
-        assert!(setting.latencies.len() == 2 && setting.latencies.iter().all(|one| one.high <= 1.020_01 * one.value));
+        assert!(
+            setting.latencies.len() == 2
+                && setting.latencies.iter().all(|latency| latency.high <= 1.020_01 * latency.value)
+        );
     }
     let most = precision.settings.iter().map(|setting| setting.seeds).max().expect("there are settings");
-    let screen = place.screen(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
-    assert_line(&screen, &["budget ended", "2%"]);
-    place.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
-    assert_same_files(&place.files("two"), &place.files("out"));
-    place.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
+    let output = dir.screen(&format!("{sweep} --precision 0.02 --budget {} -o out", most - 10), 0);
+    assert_line(&output, &["budget ended", "2%"]);
+    dir.exits(&format!("{sweep} --precision 2% -j 3 -o out"), 0, &[REUSED]);
+    assert_same_files(&dir.files("two"), &dir.files("out"));
+    dir.refused(&format!("{sweep} --precision 9% -o out"), 4, "results of a sweep with --precision 0.02");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
-    let place = quick();
+    let dir = quick();
     let sweep = format!("sweep quick.json {AXIS}");
-    place.ok(&format!("{sweep} --seeds 1..9 -o whole"));
-    place.ok(&format!("{sweep} --seeds 2..6 -o out"));
-    place.exits(
+    dir.ok(&format!("{sweep} --seeds 1..9 -o whole"));
+    dir.ok(&format!("{sweep} --seeds 2..6 -o out"));
+    dir.exits(
         &format!("{sweep} --seeds 1..9 -o out --dry-run"),
         0,
         &["runs 8 (2 settings, seeds 1 to 9); 10 more are done"],
     );
-    assert_line(&place.screen(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
-    assert_same_files(&place.files("whole"), &place.files("out"));
+    assert_line(&dir.screen(&format!("{sweep} --seeds 1..9 -o out"), 0), &["10 runs", REUSED, " out"]);
+    assert_same_files(&dir.files("whole"), &dir.files("out"));
     for other in ["--seeds 1..8", "--seeds 2..20", "--seeds 1..20 --set cluster.nodes=5"] {
-        place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
+        dir.refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
-    assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
-    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
-    place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
-    place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
+    assert!(!dir.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains(REUSED));
+    dir.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
+    dir.write("whole/journal.jsonl", dir.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
+    dir.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }
 
 #[test]
 fn an_interrupted_extension_keeps_the_finished_results_and_resumes() {
-    let place = quick();
-    place.exits("sweep quick.json --seeds 9 -o whole", 1, &[]);
-    place.exits("sweep quick.json --seeds 3 -o out", 1, &[]);
-    let plan = Scenario::load(place.join("quick.json")).and_then(|file| file.seeds(9).validate()).expect("it is valid");
-    let ended = plan.host(Arc::new(Impatient(3.into()))).sweep_into(place.join("out"));
-    assert!(matches!(&ended, Err(Error::Interrupted(text)) if text.contains("5 of 9 runs")), "{ended:?}");
-    assert_eq!(opened(&place, "out").digests().len(), 3);
-    place.refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
-    place.exits("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
-    assert_same_files(&place.files("whole"), &place.files("out"));
+    let dir = quick();
+    dir.exits("sweep quick.json --seeds 9 -o whole", 1, &[]);
+    dir.exits("sweep quick.json --seeds 3 -o out", 1, &[]);
+    let plan = Scenario::load(dir.join("quick.json")).and_then(|file| file.seeds(9).validate()).expect("it is valid");
+    let result = plan.host(Arc::new(Impatient(3.into()))).sweep_into(dir.join("out"));
+    assert!(matches!(&result, Err(Error::Interrupted(text)) if text.contains("5 of 9 runs")), "{result:?}");
+    assert_eq!(opened(&dir, "out").digests().len(), 3);
+    dir.refused("sweep quick.json --seeds 9 -o out", 4, "--resume");
+    dir.exits("sweep quick.json --seeds 9 -o out --resume", 1, &[]);
+    assert_same_files(&dir.files("whole"), &dir.files("out"));
 }
 
 #[test]
 fn a_dry_run_gives_the_least_and_the_most_runs() {
-    let place = quick();
-    let screen = place.screen(&format!("{FRESH} --dry-run"), 0);
-    assert_line(&screen, &["runs 50 to 120", "10 settings", "1 to 12"]);
-    assert_line(&screen, &["3/1/2"]);
+    let dir = quick();
+    let output = dir.screen(&format!("{FRESH} --dry-run"), 0);
+    assert_line(&output, &["runs 50 to 120", "10 settings", "1 to 12"]);
+    assert_line(&output, &["3/1/2"]);
     let plan: serde_json::Value =
-        place.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
+        dir.ok("sweep quick.json --precision 2% --dry-run --format json").parse().expect("it is JSON");
     assert_eq!([&plan["runs_least"], &plan["runs"]], [40, 200]);
-    assert_eq!(entries(place.path()).len(), 1, "the scenario is alone");
+    assert_eq!(entries(dir.path()).len(), 1, "the scenario is alone");
 }
 
 #[test]
 fn options_that_cannot_work_are_refused_before_anything_runs() {
-    let place = quick();
-    for (arguments, says) in [
+    let dir = quick();
+    for (arguments, expected) in [
         ("choose quick.json --set expect=[]", &["no bounds", "--require"][..]),
         ("choose quick.json --require get.latency.p99", &["get.latency.p99\"", "METRIC<VALUE"]),
         ("choose quick.json --require stale.fracton<1%", &["`stale.fraction`"]),
@@ -251,17 +254,17 @@ fn options_that_cannot_work_are_refused_before_anything_runs() {
         ("sweep quick.json --precision 2% --shard 1/2", &["--precision", "--shard"]),
         ("sweep quick.json --budget 20", &["--precision"]),
     ] {
-        place.refused_with(arguments, 2, says);
+        dir.refused_with(arguments, 2, expected);
     }
-    assert!(!place.join("results").exists());
+    assert!(!dir.join("results").exists());
 }
 
 #[test]
 fn with_replicas_per_region_choose_tries_named_consistency_levels() {
     let two_regions = QUICK.replace(r#""nodes": 4"#, r#""nodes": 6, "regions": ["east", "west"]"#);
     let two_regions = two_regions.replace(r#""within_region""#, r#""between_regions": "5ms", "within_region""#);
-    let place = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
-    let plan = |more: &str| place.ok(&format!("{FRESH} --dry-run{more}"));
+    let dir = folder(&[("quick.json", &two_regions.replace(r#""quorum""#, r#""n": { "per_region": 3 }, "quorum""#))]);
+    let plan = |more: &str| dir.ok(&format!("{FRESH} --dry-run{more}"));
     let all = plan("");
     assert!(all.contains("local_quorum/each_quorum"), "{all}");
     let reads_only = plan(" --set cluster.replication.w=quorum");
@@ -271,10 +274,9 @@ fn with_replicas_per_region_choose_tries_named_consistency_levels() {
 
 #[test]
 fn choose_tries_named_consistency_levels_if_the_scenario_uses_them() {
-    let place =
-        folder(&[("quick.json", &QUICK.replace(r#""quorum""#, r#""r": "local_one", "w": "quorum", "quorum""#))]);
-    place.ok(&format!("{FRESH} -o chosen"));
-    let summary = place.json("chosen/summary.json");
+    let dir = folder(&[("quick.json", &QUICK.replace(r#""quorum""#, r#""r": "local_one", "w": "quorum", "quorum""#))]);
+    dir.ok(&format!("{FRESH} -o chosen"));
+    let summary = dir.json("chosen/summary.json");
     let labels = summary["axes"][0]["values"].as_array().unwrap();
     for label in ["2/one/quorum", "3/local_one/quorum", "3/quorum/quorum", "3/all/one"] {
         assert!(labels.contains(&label.into()), "{label} is not in {labels:?}");

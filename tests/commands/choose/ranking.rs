@@ -1,4 +1,4 @@
-//! `choose --by`: the least value of an axis that meets the bounds.
+//! Tests that `choose --by` finds the smallest value of an axis that meets the bounds.
 
 use dynamo_sim::{Fit, Scenario};
 
@@ -8,8 +8,8 @@ use crate::expectations::{bound_scenario, sizes};
 #[test]
 #[ignore = "slow"]
 fn choose_by_nodes_finds_the_fewest_nodes_that_meet_a_bound() {
-    // A get asks two of the disks that are up for 0.3 ms, and a put up to three for 0.1 ms: 20,000 operations a second keep
-    // 9.6 disks busy at least, and each node has four.
+    // A get uses two live disks for 0.3 ms, and a put up to three for 0.1 ms. So 20,000 operations per second keep at
+    // least 9.6 disks busy, and each node has four.
     let scenario = bound_scenario("how-many-nodes").overrides(
         [
             ("cluster.storage.workers", "4"),
@@ -21,17 +21,23 @@ fn choose_by_nodes_finds_the_fewest_nodes_that_meet_a_bound() {
         .map(|(path, value)| (path.into(), value.into())),
     );
     let scenario = scenario.require("get.latency.p90<10ms").expect("it is a bound").budget(6);
-    let answer =
-        scenario.clone().rank_by("nodes").and_then(|by| by.choose()).expect("it runs").answer().expect("it is chosen");
-    let verdicts: Vec<_> = answer.settings.iter().map(|one| (&one.name[..], one.fit, one.seeds)).collect();
+    let answer = scenario
+        .clone()
+        .rank_by("nodes")
+        .and_then(|ranked| ranked.choose())
+        .expect("it runs")
+        .answer()
+        .expect("it is chosen");
+    let verdicts: Vec<_> =
+        answer.settings.iter().map(|setting| (&setting.name[..], setting.fit, setting.seeds)).collect();
     assert_eq!(verdicts, [("nodes=6", Fit::Meets, 6), ("nodes=12", Fit::Undecided, 5), ("nodes=3", Fit::Fails, 5)]);
     assert_eq!(answer.choice().map(|choice| choice.name.as_str()), Some("nodes=6"));
     assert_has_all(&answer.statement, &["6 nodes", "fewest"]);
     assert!(answer.settings[1].is_unconfirmed());
-    let said = |by: Result<Scenario, dynamo_sim::Error>| by.expect_err("it is no order").to_string();
-    assert!(said(scenario.clone().rank_by("node")).contains("did you mean `nodes`"));
+    let error_text = |ranked: Result<Scenario, dynamo_sim::Error>| ranked.expect_err("it is no order").to_string();
+    assert!(error_text(scenario.clone().rank_by("node")).contains("did you mean `nodes`"));
     let loads = scenario.axis("rate", "clients.app.arrival.open.rate", ["1/s", "2/s"]).expect("it is a field");
-    assert_has_all(&said(loads.rank_by("rate")), &["load", "--by"]);
+    assert_has_all(&error_text(loads.rank_by("rate")), &["load", "--by"]);
 }
 
 #[test]

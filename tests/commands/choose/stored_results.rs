@@ -1,4 +1,4 @@
-//! `choose` on the directory of a finished sweep.
+//! Tests `choose` on the results directory of a finished sweep.
 
 use dynamo_sim::{ChooseOptions, Results, Scenario, Status};
 use serde_json::Value as Json;
@@ -24,7 +24,7 @@ fn fits(folder: &Folder, directory: &str) -> Vec<Json> {
     summary["answer"]["settings"].as_array().unwrap().iter().map(|setting| setting["fit"].clone()).collect()
 }
 
-/// Runs the command that ends the output of `arguments`.
+/// Runs `arguments`, then runs the command suggested at the end of the output.
 fn follow_advice(folder: &Folder, arguments: &str, status: i32) {
     let output = folder.exits(arguments, status, &[]);
     let (_, command) = output.rsplit_once("dynamo-sim ").unwrap();

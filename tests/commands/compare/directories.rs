@@ -1,4 +1,4 @@
-//! `compare` and `replay` account for everything in a folder.
+//! Tests that `compare` and `replay` account for all results in a directory tree.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::common::{Folder, copy, folder};
 const SCENARIO: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
   "network": { "within_region": "1ms" }, "clients": [ { "rate": "50/s" } ] }"#;
 
-/// `old` and `new` have the results of a suite as it writes them without `-o`.
+/// Creates a folder whose `old` and `new` directories hold a suite's results, in the layout used without `-o`.
 fn suites() -> Folder {
     let folder = folder(&[("a.json", SCENARIO), ("b.json", SCENARIO)]);
     exits(&folder, "run a.json b.json --seeds 5", 0, &[]);

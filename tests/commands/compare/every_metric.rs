@@ -1,4 +1,4 @@
-//! Each metric is made worse in stored results, alone.
+//! Tests the verdict of `compare` for each metric, by making only that metric worse in stored results.
 
 use dynamo_sim::measure::Metric;
 use dynamo_sim::measure::metrics::{Direction, Unit};
@@ -6,31 +6,31 @@ use dynamo_sim::{Results, Status};
 
 use crate::common::{Folder, copy, folder, forge, reseal};
 
-/// Stores runs that have one metric, with values that scatter by a few per cent.
-fn store(place: &Folder, side: &str, metric: &Metric, value: f64) -> Results {
+/// Rewrites the runs in `side` to contain `metric`, with values within a few percent of `value`.
+fn store(dir: &Folder, side: &str, metric: &Metric, value: f64) -> Results {
     let rows = (1..=6).map(|seed| format!("0,{seed},1,1000,{}\n", value * (1.0 + f64::from(seed) / 200.0)));
     forge(
-        &place.join(side),
+        &dir.join(side),
         "runs.csv",
         &format!("setting,seed,digest,ops.count,{}\n{}", metric.column(), String::from_iter(rows)),
     );
-    Results::open(place.join(side)).unwrap()
+    Results::open(dir.join(side)).unwrap()
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_client_visible_metric_alone_can_fail_a_comparison_and_others_are_listed() {
-    let place = folder(&[(
+    let dir = folder(&[(
         "a.json",
         r#"{ "version": 1, "duration": "1s", "settle": "10min", "cluster": { "nodes": 3, "membership": { "gossip_every": "never" } } }"#,
     )]);
-    place.ok("sweep a.json --seeds 6 -q -o old");
-    reseal(&place.join("old"), |manifest| _ = manifest["files"].as_object_mut().unwrap().shift_remove("journal.jsonl"));
-    copy(&place.join("old"), &place.join("new"));
+    dir.ok("sweep a.json --seeds 6 -q -o old");
+    reseal(&dir.join("old"), |manifest| _ = manifest["files"].as_object_mut().unwrap().shift_remove("journal.jsonl"));
+    copy(&dir.join("old"), &dir.join("new"));
     for metric in Metric::all().into_iter().filter(|metric| metric.to_string() != "ops.count") {
         let [low, high] = if metric.unit() == Unit::Fraction { [0.3, 0.6] } else { [1_000.0, 2_000.0] };
         let [old, new] = if metric.direction() == Direction::LowerIsWorse { [high, low] } else { [low, high] };
-        let changes = store(&place, "old", &metric, old).compare(&store(&place, "new", &metric, new)).unwrap();
+        let changes = store(&dir, "old", &metric, old).compare(&store(&dir, "new", &metric, new)).unwrap();
         match metric.direction() {
             Direction::Descriptive => {
                 assert_eq!((changes.status(), changes.also_changed.len()), (Status::Passed, 1), "{metric}")

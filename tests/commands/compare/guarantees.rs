@@ -1,4 +1,4 @@
-//! `compare` fails a change that loses a guarantee, even if no run shows the harm.
+//! Tests that `compare` fails a change that loses a guarantee, even if no run shows the harm.
 
 use dynamo_sim::ChangeVerdict::Worse;
 use dynamo_sim::Status;
@@ -6,20 +6,20 @@ use dynamo_sim::Status;
 use super::{PLAIN, compared_files, compared_json, compared_options, edit, measures_with, reverse, row, swept};
 use crate::common::{assert_has_all, copy_of};
 
-/// What `compare` says of a change, with this exit status.
+/// Sweeps `scenario` without and with `change`. Asserts the exit status of `compare` and returns its output.
 #[track_caller]
 fn compared_after(scenario: &str, change: &str, exit: i32) -> String {
-    let place = copy_of(&["guarantees"]);
-    place.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o old"));
-    place.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o new {change}"));
-    place.exits("compare old new --details", exit, &[])
+    let dir = copy_of(&["guarantees"]);
+    dir.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o old"));
+    dir.ok(&format!("sweep {scenario} --seeds 6 --set duration=2s -q -o new {change}"));
+    dir.exits("compare old new --details", exit, &[])
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_lost_guarantee_is_reported_although_another_client_group_never_had_it() {
-    let said = compared_after("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
-    assert!(said.contains("reads can be stale for the clients orders"), "{said}");
+    let output = compared_after("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
+    assert!(output.contains("reads can be stale for the clients orders"), "{output}");
 }
 
 #[test]
@@ -27,12 +27,12 @@ fn a_lost_guarantee_is_reported_although_another_client_group_never_had_it() {
 fn quorums_must_overlap_only_among_groups_that_share_keys() {
     let change = "--set clients.logs.r=1 --set clients.logs.w=3";
     for (keys, is_lost) in [("key_prefix=log", false), ("key_prefix=k", true), (r#"keys={"only":["k7"]}"#, true)] {
-        let said = compared_after(
+        let output = compared_after(
             &format!("own-keys.json --set clients.logs.mix.update=1 --set clients.logs.{keys}"),
             change,
             1,
         );
-        assert_eq!(said.contains("R + W"), is_lost, "{said}");
+        assert_eq!(output.contains("R + W"), is_lost, "{output}");
     }
 }
 
@@ -56,8 +56,8 @@ fn more_nodes_risk_clock_truncation_only_if_any_node_may_coordinate() {
 #[ignore = "slow"]
 fn tombstone_expiry_loses_a_guarantee_only_if_it_falls_within_the_run() {
     for (keep, exit) in [("10d", 0), ("1min", 0), ("3s", 1)] {
-        let said = compared_after("grow.json", &format!("--set cluster.deletes.tombstone.keep={keep}"), exit);
-        assert!(said.contains("tombstones expire"), "{said}");
+        let output = compared_after("grow.json", &format!("--set cluster.deletes.tombstone.keep={keep}"), exit);
+        assert!(output.contains("tombstones expire"), "{output}");
     }
 }
 

@@ -1,7 +1,7 @@
-//! `compare`, `check` and `drill` on changes that are known to be bad or harmless.
+//! Tests `compare`, `check` and `drill` on configuration changes that are known to be bad or harmless.
 //!
-//! In `tests/data/compare/planted/changes.json`, `given` is set on both sides and `change` on the new one. `check` names a harm
-//! that the change must bring to a check, and `drill` a drill that must show it.
+//! In `tests/data/compare/planted/changes.json`, `given` applies to both scenarios and `change` only to the new one.
+//! `check` names a harm that the change must increase, and `drill` names a drill that must reveal the change.
 
 use dynamo_sim::{CheckOptions, Scenario, Status};
 use serde_json::Value as Json;
@@ -18,26 +18,26 @@ fn old_and_new(given: &Json, change: &Json) -> [Scenario; 2] {
     [old.clone(), with(old, change)]
 }
 
-/// Each row of a list, with its old and its new scenario.
+/// Returns each entry of `list` in `changes.json`, with its old and new scenario.
 fn planted(list: &str) -> Vec<(Json, [Scenario; 2])> {
     let sides = |row: &Json| (row.clone(), old_and_new(&row["given"], &row["change"]));
     read_json("tests/data/compare/planted/changes.json")[list].as_array().unwrap().iter().map(sides).collect()
 }
 
-/// The screens of those comparisons that end with this status.
+/// Compares each pair of scenarios, and concatenates the reports of the comparisons that end with `status`.
 fn ending_with(status: Status, rows: impl IntoIterator<Item = [Scenario; 2]>) -> String {
-    let all = rows.into_iter().map(|[old, new]| old.sweep().unwrap().compare(&new.sweep().unwrap()).unwrap());
-    all.filter(|changes| changes.status() == status).map(|changes| changes.details(120)).collect()
+    let comparisons = rows.into_iter().map(|[old, new]| old.sweep().unwrap().compare(&new.sweep().unwrap()).unwrap());
+    comparisons.filter(|changes| changes.status() == status).map(|changes| changes.details(120)).collect()
 }
 
 #[test]
 #[ignore = "slow"]
 fn compare_passes_no_known_bad_config_change_and_fails_no_harmless_one() {
     for (list, rows, wrong) in [("bad", 28, Status::Passed), ("harmless", 8, Status::Violated)] {
-        let all = planted(list);
-        assert_eq!(all.len(), rows);
-        let screens = ending_with(wrong, all.into_iter().map(|(_, sides)| sides));
-        assert!(screens.is_empty(), "{screens}");
+        let entries = planted(list);
+        assert_eq!(entries.len(), rows);
+        let reports = ending_with(wrong, entries.into_iter().map(|(_, sides)| sides));
+        assert!(reports.is_empty(), "{reports}");
     }
 }
 
@@ -55,7 +55,7 @@ fn check_and_drill_detect_the_anomalies_caused_by_known_bad_config_changes() {
             assert!(new > 4 * old, "{row}: {old} → {new}");
         }
         if let Some(drill) = row["drill"].as_str() {
-            // A drill brings its own fault.
+            // A drill injects its own fault.
             let mut given = row["given"].clone();
             given.as_object_mut().unwrap().remove("script");
             let drills = old_and_new(&given, &row["change"]).map(|side| {

@@ -1,4 +1,4 @@
-//! How `compare` matches the client groups, faults and drills of two scenarios.
+//! Tests how `compare` matches the client groups, faults and drills of two scenarios.
 
 use dynamo_sim::ChangeVerdict::{Better, Worse};
 use dynamo_sim::Status;

@@ -1,4 +1,4 @@
-//! `compare` on changes whose effect is known, and on the results of released builds.
+//! Tests `compare` on changes with a known effect, and on results written by released versions.
 
 mod directories;
 mod every_metric;
@@ -30,8 +30,8 @@ pub fn folder_with(name: &str) -> Folder {
 }
 
 #[track_caller]
-fn assert_near(value: Option<f64>, wanted: f64, within: f64) {
-    assert!(value.is_some_and(|value| (value - wanted).abs() <= within), "{value:?} is not {wanted}");
+fn assert_near(value: Option<f64>, expected: f64, tolerance: f64) {
+    assert!(value.is_some_and(|value| (value - expected).abs() <= tolerance), "{value:?} is not {expected}");
 }
 
 fn scenario(name: &str, set: &[(&str, &str)]) -> Scenario {
@@ -45,7 +45,7 @@ fn swept(name: &str, given: &[(&str, &str)], change: &[(&str, &str)], seeds: u64
     old.compare(&new).unwrap()
 }
 
-/// The comparison of two drills, and that of the change taken back.
+/// Runs a drill before and after `change`, and compares the results in both directions.
 fn drilled(name: &str, drill: &str, change: (&str, &str)) -> [Changes; 2] {
     let [old, new] = [&[][..], &[change]].map(|set| {
         scenario(name, set).drills(&["none=1s", drill]).unwrap().scenario().clone().seeds(1..=5).sweep().unwrap()
@@ -57,31 +57,31 @@ fn has_better(changes: &Changes) -> bool {
     changes.rows.iter().any(|row| row.verdict == Better)
 }
 
-/// The screen of `compare` for a command, and for the same with a change.
+/// Runs `command` with the `old` and the `new` options, and returns the output of `compare`.
 #[track_caller]
-fn compared_options(command: &str, [old, new]: [&str; 2], exit: i32, says: &[&str]) -> String {
-    let place = copy_of(&["compare/metrics"]);
-    place.ok(&format!("{command} -q -o old {old}"));
-    place.ok(&format!("{command} -q -o new {new}"));
-    assert!(crate::common::printed(&place.run("compare old new")).lines().count() <= 30);
-    assert!(!place.exits("compare old new --format markdown", exit, &[]).contains("✅ changed"));
-    place.exits("compare old new", exit, says)
+fn compared_options(command: &str, [old, new]: [&str; 2], exit: i32, expected_text: &[&str]) -> String {
+    let dir = copy_of(&["compare/metrics"]);
+    dir.ok(&format!("{command} -q -o old {old}"));
+    dir.ok(&format!("{command} -q -o new {new}"));
+    assert!(crate::common::printed(&dir.run("compare old new")).lines().count() <= 30);
+    assert!(!dir.exits("compare old new --format markdown", exit, &[]).contains("✅ changed"));
+    dir.exits("compare old new", exit, expected_text)
 }
 
-/// The JSON of `compare` for a command on a file of `regressions/`, without and with a change.
+/// Runs `command` on a scenario in `regressions/` without and with `change`, and returns the JSON report of `compare`.
 #[track_caller]
 fn compared_json(command: &str, change: &str) -> Json {
     compare_with_baseline(command)(change)
 }
 
-/// Like [`compared_json`] for several changes, which share one baseline.
+/// Like [`compare_as_json`], but returns a closure so that several changes can share one baseline.
 #[track_caller]
 fn compare_with_baseline(command: &str) -> impl Fn(&str) -> Json {
-    let place = copy_of(&["compare/regressions"]);
-    place.ok(&format!("{command} -q -o old"));
+    let dir = copy_of(&["compare/regressions"]);
+    dir.ok(&format!("{command} -q -o old"));
     move |change| {
-        place.ok(&format!("{command} -q -o new --force {change}"));
-        serde_json::from_slice(&place.run("compare old new --format json").stdout).unwrap()
+        dir.ok(&format!("{command} -q -o new --force {change}"));
+        serde_json::from_slice(&dir.run("compare old new --format json").stdout).unwrap()
     }
 }
 
@@ -115,10 +115,10 @@ fn reverse(list: &mut Json) {
 
 /// Sweeps two scenarios with their options, and compares them.
 #[track_caller]
-fn compared_files(folder: &Folder, [old, new]: [&str; 2], status: i32, says: &[&str]) -> String {
+fn compared_files(folder: &Folder, [old, new]: [&str; 2], status: i32, expected_text: &[&str]) -> String {
     folder.ok(&format!("sweep {old} --seeds 5 -o old --force"));
     folder.ok(&format!("sweep {new} --seeds 5 -o new --force"));
-    folder.exits("compare old new", status, says)
+    folder.exits("compare old new", status, expected_text)
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
     assert!(!changes.text(100).contains("equal"));
 }
 
-/// With few seeds, one degree of freedom too many would give far more false alarms than the level allows.
+/// With few seeds, an extra degree of freedom would give far more false positives than the significance level allows.
 #[test]
 fn the_critical_t_value_of_five_seeds_has_four_degrees_of_freedom() {
     let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 5);
@@ -163,21 +163,21 @@ fn results_are_identical_only_with_equal_digests_and_equal_metrics() {
 #[ignore = "slow"]
 fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
     let folder = folder(&[("s.jsonc", &format!("// A comment.\n{}", read("tests/data/compare/storm.json")))]);
-    let compared = |seeds: u32, status: i32, says: &[&str]| {
+    let compare = |seeds: u32, status: i32, expected_text: &[&str]| {
         folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o main"));
         folder.ok(&format!("sweep s.jsonc --seeds {seeds} -o pr --set clients.users.retries=3"));
-        folder.exits("compare main pr", status, says)
+        folder.exits("compare main pr", status, expected_text)
     };
-    compared(4, 0, &["Identical", "other seeds"]);
-    // The far tail shows the storms before the count of failures is sure.
-    compared(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old ", "no change seen; at most +"]);
-    let says = [
+    compare(4, 0, &["Identical", "other seeds"]);
+    // The far tail reveals the storms before the failure count becomes significant.
+    compare(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old ", "no change seen; at most +"]);
+    let expected_text = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
         "6.17% in 10 runs worse; seed 61: 95.8%",
         "6.17% fail worse; failures reach it",
         "6.17% fail worse; successes took",
     ];
-    let screen = compared(80, 1, &says);
+    let screen = compare(80, 1, &expected_text);
     let replayed = crate::cli::ci_reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);
     assert!(replayed.1.contains(&folder.table("pr/runs.csv")[60]["digest"]), "{replayed:?}");
     folder.exits("compare pr main", 0, &["Better: failed operations"]);
@@ -259,11 +259,11 @@ fn a_drill_is_compared_by_its_fault_however_long_the_run() {
     };
     let changes = drill("3s").sweep().unwrap().compare(&drill("12s").sweep().unwrap()).unwrap();
     assert_eq!(changes.statement(), "No change seen", "{changes:#?}");
-    // The gets of the pause's first half time out, and the others wait for 0 to 500 ms. Both run until 3 s.
+    // Gets in the first half of the pause time out, and the others wait 0 to 500 ms. Both runs last at least 3 s.
     assert_near(row(&changes, "failed operations").new, 0.25, 0.05);
     // Failures rank last, so the median is near the longest wait.
     assert_near(row(&changes, "get P50").new, 500.0, 70.0);
-    // With 240 ms each way, the gets of 0.76 s to 1.74 s fail.
+    // With 240 ms each way, gets sent between 0.76 s and 1.74 s fail.
     let far = drill("3s")
         .set("network.client", "240ms")
         .unwrap()

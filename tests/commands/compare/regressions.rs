@@ -1,4 +1,4 @@
-//! Which changes of latency, throughput, recovery and cost `compare` calls worse.
+//! Tests which changes in latency, throughput, recovery and cost `compare` reports as worse.
 
 use dynamo_sim::ChangeVerdict::Worse;
 use serde_json::json;
@@ -44,11 +44,11 @@ fn a_rare_slow_read_makes_multi_gets_worse_but_not_single_gets() {
     ];
     let slow = r#"{"mixture":[{"weight":97,"of":"1ms"},{"weight":3,"of":"50ms"}]}"#;
     let changes = swept("rare-slow", &given, &[("cluster.storage.read", slow)], 5);
-    // 9 % of gets meet a slow replica, and 84 % of pages.
+    // 9% of gets hit a slow replica, and so do 84% of multi-gets.
     assert_eq!(["get P50", "multi_get P50"].map(|measure| row(&changes, measure).verdict == Worse), [false, true]);
 }
 
-/// The clients of each region stay there.
+/// Returns a three-region sweep command in which clients use only their own region.
 fn regional() -> String {
     let levels = json!({ "n": { "per_region": 2 }, "r": "local_quorum", "w": "local_quorum", "quorum": "strict" });
     format!(
@@ -61,9 +61,10 @@ fn regional() -> String {
 #[ignore = "slow"]
 fn a_slower_region_is_worse_although_the_others_decide_the_percentiles() {
     let links = |east: &str| {
-        let all = [("east", east), ("west", "30ms"), ("asia", "60ms")];
-        let all = all.map(|(name, delay)| json!({ "between": ["clients", format!("region:{name}")], "delay": delay }));
-        format!("--set network.links={}", json!(all))
+        let links_by_region = [("east", east), ("west", "30ms"), ("asia", "60ms")];
+        let links_by_region = links_by_region
+            .map(|(name, delay)| json!({ "between": ["clients", format!("region:{name}")], "delay": delay }));
+        format!("--set network.links={}", json!(links_by_region))
     };
     compared_options(&regional(), [&links("500us"), &links("5ms")], 1, &["in region east"]);
 }
@@ -71,8 +72,8 @@ fn a_slower_region_is_worse_although_the_others_decide_the_percentiles() {
 #[test]
 fn slower_deletes_are_reported_in_one_row() {
     let command = regional() + r#" --set clients.app.mix={"get":99,"delete":1}"#;
-    let said = compared_options(&command, ["", "--set clients.app.w=all"], 1, &["Worse: mean latency of deletes"]);
-    assert_eq!(said.matches("of deletes").count(), 2, "{said}");
+    let output = compared_options(&command, ["", "--set clients.app.w=all"], 1, &["Worse: mean latency of deletes"]);
+    assert_eq!(output.matches("of deletes").count(), 2, "{output}");
 }
 
 #[test]
@@ -81,9 +82,9 @@ fn a_slower_join_is_worse_also_if_it_never_ends() {
     let command = format!(
         r#"{PLAIN} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#
     );
-    for (throttle, says) in [("10kB/s", "Worse: time to move data"), ("100B/s", "unfinished in 8 runs")] {
+    for (throttle, expected) in [("10kB/s", "Worse: time to move data"), ("100B/s", "unfinished in 8 runs")] {
         let change = format!("--set cluster.transfer.throttle={throttle} --set cluster.transfer.batch=2kB");
-        compared_options(&command, ["", &change], 1, &[says]);
+        compared_options(&command, ["", &change], 1, &[expected]);
     }
 }
 

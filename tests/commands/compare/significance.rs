@@ -1,4 +1,4 @@
-//! `compare` tells a regression from the noise between seeds.
+//! Tests that `compare` distinguishes regressions from random variation between seeds.
 
 use dynamo_sim::ChangeVerdict::Undecided;
 
@@ -32,13 +32,13 @@ fn more_seeds_alone_are_not_a_regression() {
 fn a_percentile_that_jumps_between_two_modes_by_chance_is_not_a_regression() {
     let mut groups = crate::common::read_json("tests/data/compare/metrics/edge.json")["clients"].take();
     groups.as_array_mut().unwrap().reverse();
-    let said = compared_options(
+    let output = compared_options(
         "sweep edge.json --seeds 20",
         ["", &format!("--set clients={groups}")],
         0,
         &["20 seeds; clients in another order"],
     );
-    assert!(!said.contains("differ in load") && !said.contains("order,"), "{said}");
+    assert!(!output.contains("differ in load") && !output.contains("order,"), "{output}");
     compared_options("sweep edge.json --seeds 20", ["", "--set cluster.nodes=7"], 0, &[]);
 }
 

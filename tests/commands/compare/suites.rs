@@ -1,4 +1,4 @@
-//! Two folders of results get one verdict.
+//! Tests that `compare` gives a single verdict for the results of two scenario suites.
 
 use serde_json::{Value as Json, json};
 
@@ -8,8 +8,8 @@ const BASE: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4,
   "network": { "within_region": "1ms" }, "clients": [ { "rate": "50/s" } ], "sweep": { "seeds": 5 } }"#;
 
 fn suite() -> Folder {
-    let own = r#"{ "extends": "base.json" }"#;
-    let folder = folder(&[("base.json", BASE), ("a.json", own), ("b.json", own), ("c.json", own)]);
+    let child = r#"{ "extends": "base.json" }"#;
+    let folder = folder(&[("base.json", BASE), ("a.json", child), ("b.json", child), ("c.json", child)]);
     folder.ok("run a.json b.json -o old");
     folder
 }
@@ -68,8 +68,8 @@ fn what_two_builds_count_differently_is_neither_better_nor_the_same() {
     let folder = folder(&[]);
     copy(&crate::common::released("191f355/deletes"), &folder.join("old"));
     folder.ok("run old/scenario.json --seeds 6 -o new");
-    let said = folder.exits("compare old new", 0, &["same events", "count differently"]);
-    assert!(!said.to_lowercase().contains("better") && !said.contains("the same values"), "{said}");
+    let output = folder.exits("compare old new", 0, &["same events", "count differently"]);
+    assert!(!output.to_lowercase().contains("better") && !output.contains("the same values"), "{output}");
 }
 
 #[test]

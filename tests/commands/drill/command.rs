@@ -1,11 +1,11 @@
-//! `drill` as a command, and the sweep that it writes.
+//! Tests the `drill` command line and the sweep that it generates.
 
 use serde_json::json;
 
 use super::{cluster, with};
 use crate::common::{Folder, assert_same_files, folder, root};
 
-/// The paper's Dynamo in one region, with closed clients.
+/// Dynamo as described in the paper, in one region, with closed-loop clients.
 const PAPER: &str = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 4, "versioning": "dotted" },
   "clients": [ { "name": "app", "count": 2, "arrival": { "closed": { "think": "100ms" } } } ] }"#;
 
@@ -17,13 +17,13 @@ fn labels(folder: &Folder, file: &str) -> Vec<String> {
 #[test]
 fn drills_that_do_not_apply_are_listed_with_the_reason() {
     let folder = folder(&[("x.json", PAPER)]);
-    let says = [
+    let expected = [
         "rack-down (there is one rack)",
         "region-down, region-cut (there is one region)",
         "add-node, replace-node, long-outage (without `cluster.data`)",
         "closed clients",
     ];
-    folder.exits("drill x.json -o out", 0, &says);
+    folder.exits("drill x.json -o out", 0, &expected);
     assert_eq!(
         labels(&folder, "out/scenario.json"),
         ["none", "node-down", "node-pause", "node-slow", "rolling-restart"]
@@ -52,15 +52,15 @@ fn every_store_gets_valid_drills() {
 #[ignore = "slow"]
 fn every_example_gets_valid_drills_or_a_reason() {
     const REASONS: [&str; 3] = ["there are none", "needs `loop`", "--max-memory"];
-    let mut drilled = 0;
+    let mut valid_count = 0;
     for file in crate::common::json_files(root().join("scenarios")) {
         let drills = dynamo_sim::Scenario::load(&file).and_then(|scenario| scenario.drills(&[]));
         match drills.and_then(|drills| drills.scenario().validate()).map_err(|error| error.to_string()) {
-            Ok(_) => drilled += 1,
+            Ok(_) => valid_count += 1,
             Err(why) => assert!(REASONS.iter().any(|reason| why.contains(reason)), "{file:?}: {why}"),
         }
     }
-    assert!(drilled > 20, "{drilled}");
+    assert!(valid_count > 20, "{valid_count}");
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn drills_hit_a_region_that_has_clients() {
 fn bad_drills_are_refused() {
     let folder = folder(&[("x.json", PAPER)]);
     let owners = r#"--set cluster.ring={"owners":["n1","n2","n3","n4"]} --set cluster.transfer.throttle=1MB/s"#;
-    for (arguments, says) in [
+    for (arguments, expected) in [
         ("node-dwn", &["`node-down`"][..]),
         ("node-down=5", &["node-down:", "unit"]),
         ("node-down=31d", &["1s to 30d"]),
@@ -86,7 +86,7 @@ fn bad_drills_are_refused() {
         ("--set duration=5s", &["duration:", "replace"]),
         (&format!("add-node --set cluster.data=1GB {owners}"), &["add-node:", "no partition"]),
     ] {
-        folder.exits(&format!("drill x.json {arguments}"), 2, says);
+        folder.exits(&format!("drill x.json {arguments}"), 2, expected);
     }
 }
 
@@ -126,8 +126,8 @@ fn choose_picks_a_setting_that_meets_the_bounds_in_every_fault_case() {
           "points": [ { "label": "calm", "set": {} }, { "label": "crash", "set": { "script": crash } } ] },
     ] });
     let bounds = "--require ops.success>=95% --require stale.fraction<3%";
-    let says = ["N=3 R=2 W=local_quorum is the cheapest", "crash: stale.fraction", "crash: ops.success"];
-    with(&scenario).exits(&format!("choose x.json {bounds} --budget 10"), 0, &says);
+    let expected = ["N=3 R=2 W=local_quorum is the cheapest", "crash: stale.fraction", "crash: ops.success"];
+    with(&scenario).exits(&format!("choose x.json {bounds} --budget 10"), 0, &expected);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The results of drills match values calculated by hand.
+//! Tests that drill results match values calculated from formulas.
 
 use serde_json::Value as Json;
 
@@ -8,7 +8,7 @@ use crate::common::{Folder, assert_has_all};
 const MIB: f64 = 1_048_576.0;
 const AT_ALL: &str = "--set cluster.replication.r=all --set cluster.replication.w=all";
 
-/// One drill, beside a short baseline.
+/// The results of one drill, run together with a short baseline.
 struct Drilled {
     folder: Folder,
     said: String,
@@ -24,7 +24,7 @@ impl Drilled {
         self.folder.table("out/runs.csv")[1][column].parse().expect("it is a number")
     }
 
-    /// In each region, while the fault lasts.
+    /// Returns the ratio of the columns `part` and `whole` for each region, during the fault.
     fn shares(&self, part: &str, whole: &str) -> Vec<f64> {
         let rows = self.folder.table("out/regions.csv").into_iter();
         let number = |cell: &String| cell.parse::<f64>().expect("it is a number");
@@ -36,23 +36,23 @@ impl Drilled {
 #[test]
 fn with_a_rack_down_each_key_keeps_two_of_three_copies() {
     let scenario = cluster(&["east"], 100, 1_000);
-    // Of 6,000 operations a few go to a silent node, before the driver avoids it.
+    // A few of the 6,000 operations go to an unresponsive node before the driver avoids it.
     assert!(drill(&scenario, "rack-down").shares("failed", "operations")[0] < 10.0 / 6_000.0);
     assert_eq!(drill(&scenario, &format!("rack-down {AT_ALL}")).shares("failed", "operations"), [1.0]);
 }
 
 #[test]
 fn one_of_six_nodes_has_a_copy_of_half_the_keys() {
-    let drilled = drill(&cluster(&["east"], 100, 10_000), &format!("node-down {AT_ALL}"));
-    assert_near("failed", drilled.shares("failed", "operations")[0], 3.0 / 6.0, 0.05);
+    let run = drill(&cluster(&["east"], 100, 10_000), &format!("node-down {AT_ALL}"));
+    assert_near("failed", run.shares("failed", "operations")[0], 3.0 / 6.0, 0.05);
 }
 
-/// A read is stale if the last write of its key since the cut was on the other side.
+/// A read is stale if the last write to its key since the partition began was on the other side.
 fn assert_stale_reads_of_a_cut(rate: u32, keys: u32) {
     let shares = drill(&cluster(&["east", "west"], rate, keys), "region-cut").shares("stale", "reads");
     let x = f64::from(rate) / 2.0 * 60.0 / f64::from(keys);
-    let wanted = (1.0 - (1.0 - dynamo_sim::kernel::math::exp(-x)) / x) / 2.0;
-    assert_near("stale", (shares[0] + shares[1]) / 2.0, wanted, 0.05);
+    let expected = (1.0 - (1.0 - dynamo_sim::kernel::math::exp(-x)) / x) / 2.0;
+    assert_near("stale", (shares[0] + shares[1]) / 2.0, expected, 0.05);
 }
 
 #[test]
@@ -70,17 +70,17 @@ fn stale_reads_in_a_network_partition_match_the_formula_for_any_key_count() {
 
 fn assert_long_outage(regions: &[&str], rate: u32, data: &str, window_s: u32) -> Drilled {
     let set = format!("--set cluster.data={data} --set cluster.hints.window={window_s}s");
-    let drilled = drill(&cluster(regions, rate, 10_000), &format!("long-outage {set}"));
-    // Half of the operations are writes, and the node has a copy of half of them. It gets hints for 3/4 of its outage.
+    let run = drill(&cluster(regions, rate, 10_000), &format!("long-outage {set}"));
+    // Half of the operations are writes, and the node owns half of their keys. It gets hints for 3/4 of its outage.
     let hints = f64::from(rate) / 4.0 * f64::from(window_s);
-    assert_near("hints", drilled.metric("hints.created"), hints, 0.05);
-    assert_near("without a hint", drilled.metric("hints.past_window"), hints / 3.0, 0.05);
+    assert_near("hints", run.metric("hints.created"), hints, 0.05);
+    assert_near("without a hint", run.metric("hints.past_window"), hints / 3.0, 0.05);
     // A neighbour on the ring shares two of its three ranges, and coordinates half of their writes from its region.
     // Each holder divides 1 MiB/s by the number of its peers.
     let (held, peers) = (hints * (2.0 / 3.0) / 2.0 / regions.len() as f64, (6 * regions.len() - 1) as f64);
-    assert_near("recovery", drilled.metric("recovered.after_ms") / 1e3, held * 1e3 / (MIB / peers), 0.15);
-    assert_eq!(drilled.metric("divergent_keys.end"), 0.0, "the repair has run");
-    drilled
+    assert_near("recovery", run.metric("recovered.after_ms") / 1e3, held * 1e3 / (MIB / peers), 0.15);
+    assert_eq!(run.metric("divergent_keys.end"), 0.0, "the repair has run");
+    run
 }
 
 #[test]
@@ -99,19 +99,19 @@ fn an_outage_of_four_hours_leaves_hints_for_a_day() {
 #[test]
 #[ignore = "slow"]
 fn a_third_node_in_a_rack_gets_a_third_of_the_data_from_the_other_two() {
-    let drilled = drill(&cluster(&["east"], 100, 1_000), "add-node --set cluster.data=1320GB");
-    assert_near("bytes", drilled.metric("movement.bytes"), 440e9, 0.05);
-    assert_near("time", drilled.metric("movement.time_ms") / 1e3, 440e9 / 2.0 / (24.0 * MIB), 0.05);
-    assert_eq!(drilled.folder.table("out/runs.csv")[1]["get.latency.p50_ms"], "", "a sample has no queues");
+    let run = drill(&cluster(&["east"], 100, 1_000), "add-node --set cluster.data=1320GB");
+    assert_near("bytes", run.metric("movement.bytes"), 440e9, 0.05);
+    assert_near("time", run.metric("movement.time_ms") / 1e3, 440e9 / 2.0 / (24.0 * MIB), 0.05);
+    assert_eq!(run.folder.table("out/runs.csv")[1]["get.latency.p50_ms"], "", "a sample has no queues");
 }
 
-/// The 200 reads of the window are too few for the metric's P99. Half of them wait, up to the client's timeout of 2 s.
+/// The window's 200 reads are too few for the P99 metric. Half of them wait, up to the client timeout of 2 s.
 #[test]
 fn the_drill_table_shows_the_latency_of_a_node_pause_despite_too_few_reads_for_a_p99() {
     let mut scenario = cluster(&["east"], 100, 1_000);
     scenario["cluster"]["replication"]["r"] = "all".into();
-    let drilled = drill(&scenario, "node-pause=4s");
-    let row = drilled.said.split_once("node-pause n1 4 s").expect("it has a row").1;
+    let run = drill(&scenario, "node-pause=4s");
+    let row = run.said.split_once("node-pause n1 4 s").expect("it has a row").1;
     let mut numbers = row.split_whitespace().take(8).filter_map(|cell| cell.replace(',', "").parse::<f64>().ok());
     assert!(numbers.any(|ms| (1_700.0..=2_000.0).contains(&ms)), "{row}");
 }

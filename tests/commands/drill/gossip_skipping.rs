@@ -1,4 +1,4 @@
-//! A sampled run skips gossip rounds while nothing fails, and still detects faults as a full run does.
+//! Tests that a sampled run skips gossip rounds while nothing fails, and still detects faults as a full run does.
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
@@ -13,7 +13,7 @@ use crate::common::config;
 const CUT_AT: f64 = 3_600.0;
 const HEALED_AT: f64 = 7_200.0;
 
-/// When peers were suspected and trusted again, in seconds.
+/// The times at which peers were suspected and trusted again, in seconds.
 #[derive(Default)]
 struct Opinions {
     suspected: Vec<f64>,
@@ -33,7 +33,7 @@ impl Observer for Opinions {
     }
 }
 
-/// After a calm hour, one of six nodes is cut off for an hour.
+/// Returns a scenario in which, after a fault-free hour, one of six nodes is partitioned for an hour.
 fn cut(detector: Json) -> Json {
     let mut scenario = cluster(&["east"], 1, 10_000);
     scenario["cluster"]["detector"] = detector;
@@ -44,10 +44,10 @@ fn cut(detector: Json) -> Json {
 }
 
 fn run(scenario: &Json, set: &[(&str, &str)]) -> (Opinions, RunEnd) {
-    let (config, mut opinions) = (config(&scenario.to_string(), set, 1), Opinions::default());
-    let end = cluster::run(&config, &mut [&mut opinions]);
+    let (config, mut log) = (config(&scenario.to_string(), set, 1), Opinions::default());
+    let end = cluster::run(&config, &mut [&mut log]);
     assert_eq!(end, cluster::run(&config, &mut []), "the calm ends whether or not anybody hears of a suspicion");
-    (opinions, end)
+    (log, end)
 }
 
 fn phi(heartbeats: &str) -> Json {
@@ -56,8 +56,8 @@ fn phi(heartbeats: &str) -> Json {
 
 #[test]
 fn a_network_partition_after_an_idle_hour_is_detected_in_the_usual_time() {
-    // Phi convicts 8 ln 10 = 18.42 s after the last heartbeat, which is up to 1 s old, at a look once a second. The third ping
-    // is sent 2 to 3 s into the cut, and has 1 s.
+    // Phi convicts 8 ln 10 = 18.42 s after the last heartbeat, which is up to 1 s old, and is evaluated once a second.
+    // The third ping is sent 2 to 3 s into the partition, and times out after 1 s.
     let ping = json!({ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } });
     for (detector, usual) in [(phi("direct"), 17.4..19.5), (ping, 2.99..4.01)] {
         let (Opinions { suspected, trusted }, _) = run(&cut(detector), &[("sample", "10")]);
@@ -71,12 +71,12 @@ fn a_network_partition_after_an_idle_hour_is_detected_in_the_usual_time() {
 #[ignore = "slow"]
 fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
     let scenario = cut(phi("gossiped"));
-    let [(full, all), (sampled, few)] = [&[][..], &[("sample", "10")]].map(|set| run(&scenario, set));
+    let [(full, full_end), (sampled, sampled_end)] = [&[][..], &[("sample", "10")]].map(|set| run(&scenario, set));
     let mean = |times: &[f64]| times.iter().sum::<f64>() / times.len() as f64 - CUT_AT;
     assert_eq!((sampled.suspected.len(), sampled.trusted.len()), (10, 10));
     assert_near("detection", mean(&sampled.suspected), mean(&full.suspected), 0.1);
-    // Three times 100 quiet rounds of 10,800 are left, and flushes and scans for hints every 10 s.
-    assert!(few.events * 10 < all.events, "{} of {}", few.events, all.events);
+    // What remains is 3 × 100 idle rounds out of 10,800, plus hint flushes and scans every 10 s.
+    assert!(sampled_end.events * 10 < full_end.events, "{} of {}", sampled_end.events, full_end.events);
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! Drills: their numbers against arithmetic, the command, and runs on a sample. `tests/data/mechanisms/recovery.json` has the
-//! steps that they are made of.
+//! Tests for `drill`: the command, its results against calculated values, and sampled runs.
+//!
+//! `tests/data/mechanisms/recovery.json` covers the script steps that drills are built from.
 
 mod command;
 mod exact_values;
@@ -16,14 +17,15 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, folder, read_json, root};
 
-/// Cassandra with six nodes in three racks of each region, at LOCAL_QUORUM. Each has two tokens, evenly spaced.
+/// Returns a Cassandra scenario at LOCAL_QUORUM with six nodes in three racks per region, and two evenly spaced tokens
+/// per node.
 fn cluster(regions: &[&str], rate: u32, keys: u32) -> Json {
     let (mut nodes, mut tokens) = (Vec::new(), json!({}));
     for (offset, region) in regions.iter().enumerate() {
-        for place in 0..6 {
+        for index in 0..6 {
             let name = format!("n{}", nodes.len() + 1);
-            tokens[&name] = json!([0, 180].map(|half| format!("{}deg", half + 30 * place + offset)));
-            nodes.push(json!({ "name": name, "region": region, "rack": format!("{region}-{}", place % 3) }));
+            tokens[&name] = json!([0, 180].map(|half| format!("{}deg", half + 30 * index + offset)));
+            nodes.push(json!({ "name": name, "region": region, "rack": format!("{region}-{}", index % 3) }));
         }
     }
     json!({
@@ -40,7 +42,7 @@ fn with(scenario: &Json) -> Folder {
     folder(&[("x.json", &scenario.to_string())])
 }
 
-/// A folder with a scenario of `tests/data/drills`, whose first group has this rate.
+/// Creates a folder with a scenario from `tests/data/drills`, setting its first client group to `rate` per second.
 fn fixture_file(name: &str, rate: u32) -> Folder {
     let mut scenario = read_json(root().join(format!("tests/data/drills/{name}.json")));
     scenario["clients"][0]["arrival"]["open"]["rate"] = json!(format!("{rate}/s"));
@@ -49,7 +51,7 @@ fn fixture_file(name: &str, rate: u32) -> Folder {
 
 #[track_caller]
 #[allow(clippy::disallowed_macros, reason = "`--nocapture` shows the numbers")]
-fn assert_near(what: &str, found: f64, wanted: f64, tolerance: f64) {
-    println!("{what}: {found} for {wanted}");
-    assert!((found / wanted - 1.0).abs() <= tolerance, "{what}: {found} is not within {tolerance} of {wanted}");
+fn assert_near(label: &str, actual: f64, expected: f64, tolerance: f64) {
+    println!("{label}: {actual} for {expected}");
+    assert!((actual / expected - 1.0).abs() <= tolerance, "{label}: {actual} is not within {tolerance} of {expected}");
 }

@@ -1,4 +1,4 @@
-//! Faults that hit their nodes one after another, and steps that wait for a recovery.
+//! Tests faults that hit nodes one after another (`in_turn`), and steps that wait for recovery.
 
 use dynamo_sim::cluster::config::Action;
 use dynamo_sim::cluster::{self, outcome::RunEnd};
@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::config;
 
-/// The end of a run of this script, and of each fault its nodes, its beginning and its end in seconds.
+/// Runs `script`. Returns the run's outcome and, for each fault, its nodes, start time and end time in seconds.
 fn simulate(script: Json) -> (RunEnd, Vec<(Vec<usize>, f64, f64)>) {
     let mut scenario = super::cluster(&["east"], 20, 100);
     (scenario["duration"], scenario["script"]) = (json!({ "after_recovery": "1s", "at_most": "10min" }), script);
@@ -25,8 +25,8 @@ fn simulate(script: Json) -> (RunEnd, Vec<(Vec<usize>, f64, f64)>) {
 fn six_nodes_are_down_one_after_another() {
     let (_, faults) =
         simulate(json!([{ "at": "0s", "for": "20s", "in_turn": { "wait": "10s" }, "crash": { "nodes": "all" } }]));
-    let wanted: Vec<_> = (0..6).map(|node| (vec![node], 30.0 * node as f64, 30.0 * node as f64 + 20.0)).collect();
-    assert_eq!(faults, wanted, "the last is over after 170 s");
+    let expected: Vec<_> = (0..6).map(|node| (vec![node], 30.0 * node as f64, 30.0 * node as f64 + 20.0)).collect();
+    assert_eq!(faults, expected, "the last is over after 170 s");
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn a_rolling_restart_and_the_next_step_each_wait_for_recovery() {
     assert_eq!(nodes, [&[0, 3][..], &[1, 4], &[2, 5], &[0]]);
     for (pair, recovery) in faults.windows(2).zip(&end.recoveries) {
         assert_eq!(recovery.to.map(|at| at.0 as f64 / 1e9), Some(pair[1].1));
-        // Cassandra flushes hints every 10 s, looks for them as often, and delivers them at the second look.
+        // Cassandra flushes hints every 10 s, scans for them equally often, and delivers them on the second scan.
         assert!((10.0..35.0).contains(&(pair[1].1 - pair[0].2)), "{faults:?}");
     }
 }

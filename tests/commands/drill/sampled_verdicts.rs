@@ -1,4 +1,4 @@
-//! An expectation that a sampled run cannot verify is inconclusive, or passes with a caveat.
+//! Tests that an expectation that a sampled run cannot verify is inconclusive, or passes with a caveat.
 
 use serde_json::json;
 
@@ -12,11 +12,11 @@ const NONE_SEEN: &str = "none seen";
 const NO_LATENCY: &str = "not measure latency";
 const P99: &str = "--require get.latency.p99<50ms --force";
 
-/// Reads need all three copies, and the node has one of half of the keys.
+/// Reads need all three replicas, and the failed node owns half of the keys.
 #[test]
 fn failed_reads_in_a_sampled_drill_violate_a_p99_latency_bound() {
-    let says = ["long-outage", "of gets failed", "it allows 1%"];
-    fixture_file("sampled-p99", 40).exits(&format!("drill x.json long-outage=2min {P99}"), 1, &says);
+    let expected = ["long-outage", "of gets failed", "it allows 1%"];
+    fixture_file("sampled-p99", 40).exits(&format!("drill x.json long-outage=2min {P99}"), 1, &expected);
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn zero_lost_writes_in_a_sampled_run_pass_only_if_the_configuration_guarantees_i
         folder.exits(&run, 3, &inconclusive);
         folder.ok(&format!("{run} --set cluster.versioning=dotted"));
     }
-    // 900 operations without a failure show 99.7 %.
+    // 900 operations without a failure establish a success rate of only 99.7%.
     folder.ok(&format!(r#"{run} --set expect=[{{"metric":"ops.success","at_least":0.99}}]"#));
     folder.exits(&format!(r#"{run} --set expect=[{{"metric":"ops.success","at_least":0.999}}]"#), 3, &inconclusive);
 }
@@ -69,7 +69,7 @@ fn twenty_imprecise_sampled_runs_leave_a_bound_on_stale_reads_inconclusive() {
     fixture_file("sample", 500).exits("sweep x.json --seeds 20 --require stale.fraction<0.1%", 3, &[ROUGH]);
 }
 
-/// Two standard deviations of a count are below 15 % from 178 events on.
+/// Two standard deviations of a count are below 15% for 178 or more events.
 #[test]
 fn a_sampled_count_of_many_events_meets_a_bound_unless_keys_get_too_few_writes() {
     let folder = fixture_file("sample-loss", 4_000);
@@ -95,8 +95,12 @@ fn all_commands_agree_on_which_expectations_a_sampled_run_leaves_inconclusive() 
     ] {
         let folder = fixture_file("sample-loss", 300);
         for command in ["run", "sweep --seeds 5", "check --as-is --seeds 2", CHOOSE] {
-            let says: &[&str] = if status == 3 { &["sample=null"] } else { &[] };
-            folder.exits(&format!("{command} x.json --set sample=200 --set expect=[{{{expectation}}}]"), status, says);
+            let expected: &[&str] = if status == 3 { &["sample=null"] } else { &[] };
+            folder.exits(
+                &format!("{command} x.json --set sample=200 --set expect=[{{{expectation}}}]"),
+                status,
+                expected,
+            );
         }
     }
 }
@@ -119,25 +123,25 @@ fn check_qualifies_the_absence_of_anomalies_if_its_runs_were_sampled() {
     assert_line(&fixture_file("sample", 500).screen("check x.json --as-is --seeds 3", 0), &["Not seen", "sample"]);
 }
 
-/// At full load each of four disks gets 225 writes a second, and manages 20.
+/// At full load, each of four disks receives 225 writes per second and can serve only 20.
 #[test]
 #[ignore = "slow"]
 fn comparing_sampled_runs_is_inconclusive_for_changes_that_affect_latency_or_load() {
     let folder = fixture_file("sample-loss", 300);
     let sweep = "sweep x.json --seeds 5 --set sample=200 --set expect=null --force";
     folder.ok(&format!("{sweep} -o old"));
-    for (change, status, says) in [
+    for (change, status, expected) in [
         ("cluster.storage.write=50ms", 3, NO_LATENCY),
         ("clients.app.retries=5", 3, "full load"),
         ("cluster.replication.r=1", 1, "a guarantee is lost"),
         ("clients.app.name=web", 0, "Identical"),
     ] {
         folder.ok(&format!("{sweep} -o new --set {change}"));
-        folder.exits("compare old new", status, &[says]);
+        folder.exits("compare old new", status, &[expected]);
     }
 }
 
-/// Each is too slow for 200 operations a second, and fast enough for 10.
+/// Each bottleneck is too slow for 200 operations per second, but fast enough for 10.
 #[test]
 fn a_sampled_run_is_inconclusive_if_the_full_load_may_overload_the_cluster() {
     let file = r#"{ "version": 1, "duration": "5s", "settle": "5s", "cluster": { "nodes": 3 }, "network": { "client": "20ms" },

@@ -1,4 +1,4 @@
-//! Runs on a sample of the keys and operations agree with the full one.
+//! Tests that runs on a sample of the keys and operations agree with full runs.
 
 use dynamo_sim::kernel::ids::KeyId;
 use serde_json::{Value as Json, json};
@@ -18,7 +18,8 @@ fn outage(keys: Json) -> Json {
     scenario
 }
 
-/// The mean time that hints take, share of stale reads after the outage, and number of keys that are left.
+/// Returns the means over all seeds of the recovery time, the stale read rate after the outage, and the final number of
+/// divergent keys.
 fn means(scenario: &Json, arguments: &str) -> [f64; 3] {
     let folder = with(scenario);
     folder.ok(&format!("sweep x.json {arguments} -o out"));
@@ -33,13 +34,13 @@ fn means(scenario: &Json, arguments: &str) -> [f64; 3] {
 #[test]
 #[ignore = "too slow for CI: the full runs take a minute"]
 fn the_mean_of_twenty_sampled_runs_matches_the_full_run() {
-    // Where every write stays a hint, the places of the hottest keys decide how long hints take, in a full run too.
-    for (law, keeps) in [("uniform", "all"), ("zipf", "newest")] {
-        let mut scenario = outage(json!({ law: { "count": 300_000 } }));
+    // If every write is kept as a hint, delivery time depends on where the hottest keys are placed, even in a full run.
+    for (distribution, keeps) in [("uniform", "all"), ("zipf", "newest")] {
+        let mut scenario = outage(json!({ distribution: { "count": 300_000 } }));
         scenario["cluster"]["hints"]["keeps"] = keeps.into();
         let (full, sampled) = (means(&scenario, "--seeds 1"), means(&scenario, "--seeds 20 --set sample=100"));
-        for ((what, full), sampled) in ["hints take", "stale", "keys left"].into_iter().zip(full).zip(sampled) {
-            assert_near(what, sampled, full, 0.1);
+        for ((label, full), sampled) in ["hints take", "stale", "keys left"].into_iter().zip(full).zip(sampled) {
+            assert_near(label, sampled, full, 0.1);
         }
     }
 }
@@ -63,8 +64,8 @@ fn sampling_keeps_each_of_a_few_hot_keys() {
     assert_eq!([0, 9, 10].map(|key| config.keys.weight(KeyId(key))), [1, 1, 100]);
 }
 
-/// The node serves a share s of the reads, and returns with nearly all of its keys behind. New writes mend them with the time
-/// constant keys / writes a second, here 200 s, however much cold data there is.
+/// The node serves a fraction s of the reads, and restarts with nearly all its keys out of date. New writes repair them
+/// with the time constant keys / write rate, here 200 s, regardless of the amount of cold data.
 #[test]
 fn cold_data_does_not_hide_the_stale_reads_after_an_outage() {
     let mut scenario = outage(json!({ "uniform": { "count": 200_000 } }));
@@ -95,12 +96,12 @@ fn cold_keys_count_for_data_transfers_but_get_no_operations() {
 #[test]
 fn a_sampled_run_with_a_small_key_space_warns_that_keys_get_too_few_writes() {
     let folder = with(&outage(json!({ "uniform": { "count": 1_000 } })));
-    let said = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
-    assert!(said.contains("too few writes"), "{said}");
+    let output = folder.exits("run x.json --set sample=1000 -o out", 0, &[]);
+    assert!(output.contains("too few writes"), "{output}");
 }
 
-/// At LOCAL_QUORUM a hedge saves every read that goes to the silent node. A coordinator that has seen no read yet would wait
-/// for 2.5 s, which is beyond the client's timeout.
+/// At LOCAL_QUORUM, a hedge rescues every read sent to the unresponsive node. A coordinator that has seen no read yet
+/// would wait 2.5 s, which exceeds the client timeout.
 #[test]
 fn hedging_at_a_percentile_works_in_a_sampled_run() {
     let mut scenario = cluster(&["east"], 1_000, 1_000_000);
@@ -112,7 +113,7 @@ fn hedging_at_a_percentile_works_in_a_sampled_run() {
     assert!(runs.iter().all(|run| run["get.success"].parse() == Ok(1.0)));
 }
 
-/// Reads of the small group need all copies, and one of nine nodes has a copy of a third of the keys.
+/// The small group's reads need all replicas, and one of nine nodes owns a third of the keys.
 #[test]
 #[ignore = "slow"]
 fn sampling_keeps_enough_keys_for_a_small_client_group() {
@@ -122,20 +123,20 @@ fn sampling_keeps_enough_keys_for_a_small_client_group() {
     assert_near("success", success, 2.0 / 3.0, 0.05);
 }
 
-/// Each of the 1,000 keys is written 45 times. Of six equal ranges the node has three, each with another stand-in,
-/// which so holds 167 hints of 1 kB, and sends them at 10 kB/s.
+/// Each of the 1,000 keys is written 45 times. The node owns three of six equal ranges, each with a different stand-in.
+/// So each stand-in holds 167 hints of 1 kB, which it sends at 10 kB/s.
 #[test]
 fn superseded_hints_in_a_sampled_run_count_once_per_key() {
     let folder = fixture_file("sample-hints", 300);
     folder.ok(&format!("sweep x.json --seeds 1 --set sample=50 {EQUAL_RANGES} -o out"));
     let run = &folder.table("out/runs.csv")[0];
-    for (column, wanted, tolerance) in [
+    for (column, expected, tolerance) in [
         ("divergent_keys.max", 500.0, 0.05),
         ("hints.delivered", 500.0, 0.05),
         ("hints.created", 22_500.0, 0.15),
         ("recovered.after_ms", 16_700.0, 0.15),
     ] {
-        assert_near(column, run[column].parse().expect("it is a number"), wanted, tolerance);
+        assert_near(column, run[column].parse().expect("it is a number"), expected, tolerance);
     }
 }
 
@@ -150,7 +151,7 @@ fn a_sampled_run_estimates_the_keys_of_a_wiped_node_accurately_in_every_seed() {
     }
 }
 
-/// 75,000 real hints are 15 in this sample.
+/// 75,000 hints at full scale correspond to 15 in this sample.
 #[test]
 fn metrics_scaled_up_from_few_events_of_a_sampled_run_are_marked_as_imprecise() {
     let folder = with(&outage(json!({ "uniform": { "count": 3_000_000 } })));
@@ -161,7 +162,7 @@ fn metrics_scaled_up_from_few_events_of_a_sampled_run_are_marked_as_imprecise() 
     );
 }
 
-/// As after a short one, each stand-in holds 167 hints of 1 kB, and sends them at 10 kB/s.
+/// As after a short outage, each stand-in holds 167 hints of 1 kB, and sends them at 10 kB/s.
 #[test]
 #[ignore = "slow"]
 fn superseded_hints_do_not_prolong_recovery_from_a_long_outage() {

@@ -1,11 +1,11 @@
-//! The stored table of drills, and the words for its numbers.
+//! Tests the drill table in stored results, and how its values are displayed.
 
 use dynamo_sim::Scenario;
 use serde_json::{Value as Json, json};
 
 use super::{cluster, with};
 
-/// A cluster of one region, with a case for each label and the nodes that crash in it.
+/// Returns a single-region scenario with one case for each `(label, nodes to crash)` pair.
 fn with_cases(cases: &[(&str, Json)]) -> Json {
     let mut scenario = cluster(&["east"], 200, 100);
     let point = |(label, nodes): &(&str, Json)| {
@@ -19,30 +19,30 @@ fn with_cases(cases: &[(&str, Json)]) -> Json {
     scenario
 }
 
-/// Each rack has one copy of every key, so a quorum survives one rack, and nothing survives two.
+/// Each rack has one replica of every key, so a quorum survives the loss of one rack, but never of two.
 #[test]
 fn a_drill_with_several_targets_has_the_row_of_the_worst() {
     let two_racks = json!(["rack:east-0", "rack:east-1"]);
     let folder =
         with(&with_cases(&[("down", json!("n1")), ("down:two", two_racks), ("down:one", json!("rack:east-2"))]));
-    let said = folder.exits("sweep x.json -j 1 -o out", 0, &["down east-0 and east-1 2 s, worst of 3 100% for 2 s"]);
-    assert!(!said.contains("down n1") && !said.contains("east-2"), "{said}");
+    let output = folder.exits("sweep x.json -j 1 -o out", 0, &["down east-0 and east-1 2 s, worst of 3 100% for 2 s"]);
+    assert!(!output.contains("down n1") && !output.contains("east-2"), "{output}");
     folder.exits("report out --text --details", 0, &["down n1 2 s 0", "down east-2 2 s 0"]);
     let rows = folder.json("out/summary.json")["cases"][0]["rows"].clone();
-    assert_eq!([0, 1, 2].map(|at| rows[at]["worst"] == true), [false, true, false]);
+    assert_eq!([0, 1, 2].map(|index| rows[index]["worst"] == true), [false, true, false]);
     folder.ok("report out -o out.html");
     let figure = folder.read("out.html");
     assert!(figure.contains("data-setting=\"1\"") && !figure.contains("data-setting=\"0\""));
 }
 
-/// Local quorums overlap within a region, so without faults a read can miss only a write of the other region. That is
-/// under way for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75 % of 500 reads or so.
+/// Local quorums overlap within a region, so without faults a read can miss only a write from the other region. That is
+/// in flight for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75% of about 500 reads.
 #[test]
 fn the_drill_table_marks_rare_stale_reads_and_attributes_them_to_cross_region_writes() {
     let mut scenario = cluster(&["east", "west"], 100, 100);
     let folder = with(&scenario);
-    let says = ["% –", "All stale reads", "another region"];
-    folder.exits("drill x.json none=5s -j 1 -o out", 0, &says);
+    let expected = ["% –", "All stale reads", "another region"];
+    folder.exits("drill x.json none=5s -j 1 -o out", 0, &expected);
     let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["fraction"];
     folder.exits("report out --text", 0, &[&format!("none 0 ≈{:.1}", 100.0 * stale.as_f64().unwrap())]);
     // All clients in one region, at levels that do not overlap.

@@ -1,5 +1,5 @@
-//! A drill is run on every node, rack or region that differs from the others, so a cluster passes only if it survives
-//! the worst.
+//! Tests that a drill targets every node, rack or region that differs from the others, so that a cluster passes only if
+//! it survives the worst case.
 
 use serde_json::{Value as Json, json};
 
@@ -7,7 +7,7 @@ use super::{cluster, with};
 
 const GATE: &str = "--require ops.success>=99.9%";
 
-/// Nodes in these regions and racks.
+/// Returns one node for each `(region, rack)` pair.
 fn nodes(places: &[(&str, &str)]) -> Json {
     places
         .iter()
@@ -26,7 +26,7 @@ fn cassandra(places: &[(&str, &str)], replication: Json, clients: Json) -> Json 
         "cluster": { "nodes": nodes(places), "replication": replication }, "clients": clients })
 }
 
-/// The labels of the cases of some drills, and what the file says about them.
+/// Returns the case labels generated for `drills`, without the baseline, and the file's `about` text.
 fn cases(scenario: &Json, drills: &str) -> (Vec<String>, String) {
     let folder = with(scenario);
     folder.ok(&format!("drill x.json {drills} --write drills.json"));
@@ -46,7 +46,7 @@ fn a_symmetric_cluster_gets_one_fault_target_per_drill() {
     assert_eq!(cases(&cluster(&["east", "west"], 100, 1_000), drills).0, drills.split(' ').collect::<Vec<_>>());
 }
 
-/// The node that is alone in its rack is the fullest. The other rack has two of the three copies of every key.
+/// The node that is alone in its rack holds the most data. The other rack has two of every key's three replicas.
 #[test]
 fn rack_down_fails_each_of_two_racks_of_unequal_size() {
     let places = [("east", "a"), ("east", "a"), ("east", "a"), ("east", "b")];
@@ -57,7 +57,7 @@ fn rack_down_fails_each_of_two_racks_of_unequal_size() {
 
 const TWO_REGIONS: [(&str, &str); 5] = [("east", "a"), ("east", "b"), ("east", "c"), ("west", "d"), ("west", "e")];
 
-/// A quorum of two copies is both.
+/// A quorum of two replicas needs both.
 #[test]
 fn node_down_also_targets_the_less_loaded_region_that_has_only_two_replicas() {
     let replication =
@@ -67,7 +67,7 @@ fn node_down_also_targets_the_less_loaded_region_that_has_only_two_replicas() {
     assert_fails(&scenario, "node-down");
 }
 
-/// Without the three copies of the east, two of five are left.
+/// Without the east's three replicas, only two of five remain.
 #[test]
 fn region_down_also_targets_a_region_without_clients() {
     let replication = json!({ "n": { "per_region": { "east": 3, "west": 2 } }, "r": "quorum", "w": "quorum" });

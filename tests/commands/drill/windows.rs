@@ -1,20 +1,20 @@
-//! Changes of the members and the windows `before`, `during` and `after`.
+//! Tests how membership changes affect the `before` and `during` measurement windows.
 
 use crate::common::folder;
 
 const JOIN: &str = r#"{ "at": "2s", "join": { "node": "n6" } }"#;
 const CRASH: &str = r#"{ "at": "10s", "for": "3s", "crash": { "nodes": "n1" } }"#;
 
-/// The seconds of load in `before` and in `during`.
+/// Returns the seconds of load in the `before` and `during` windows.
 fn seconds(duration: &str, script: &[&str]) -> [f64; 2] {
     let script = script.join(",");
     let text = format!(
         r#"{{ "version": 1, "duration": {duration}, "cluster": {{ "nodes": 5, "spares": 1 }}, "script": [{script}],
         "clients": [ {{ "name": "a", "arrival": {{ "open": {{ "rate": "1000/s" }} }}, "keys": {{ "uniform": {{ "count": 200 }} }} }} ] }}"#
     );
-    let place = folder(&[("x.json", &text)]);
-    place.ok("run x.json -o out");
-    let windows = &place.json("out/summary.json")["windows"];
+    let dir = folder(&[("x.json", &text)]);
+    dir.ok("run x.json -o out");
+    let windows = &dir.json("out/summary.json")["windows"];
     ["before", "during"].map(|window| (windows[window]["ops.count"].as_f64().unwrap() / 1000.0).round())
 }
 

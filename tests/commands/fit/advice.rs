@@ -1,4 +1,4 @@
-//! What `fit` advises.
+//! Tests that following the advice printed by `fit` resolves the corresponding warning.
 
 use crate::common::advice::project;
 use crate::common::{Folder, assert_has_all};
@@ -97,8 +97,8 @@ fn a_larger_budget_gives_a_range_and_another_level_narrows_it() {
     );
     folder.exits(&format!("{command} --budget 1"), 0, &["Raise --budget"]);
 
-    let doubts = ["--measured level:one=FILE", "network from storage"];
-    assert!(!folder.exits(&command, 0, &doubts).contains("Raise --budget"));
+    let caveats = ["--measured level:one=FILE", "network from storage"];
+    assert!(!folder.exits(&command, 0, &caveats).contains("Raise --budget"));
     let after = folder.exits(&format!("{command} --measured level:one=one.csv"), 0, &[]);
-    assert!(doubts.iter().all(|doubt| !after.contains(doubt)), "{after}");
+    assert!(caveats.iter().all(|caveat| !after.contains(caveat)), "{after}");
 }

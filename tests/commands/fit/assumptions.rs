@@ -1,4 +1,4 @@
-//! `fit` names the assumptions on which its ranges of delays depend.
+//! Tests that `fit` reports the assumptions on which its delay ranges depend.
 
 use dynamo_sim::{FitWarningKind, Import, Measurements, Scenario};
 use serde_json::{Value as Json, json};
@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use super::{measured, only_gets, options};
 use crate::common::{read, root};
 
-/// The field paths that a message names, in order.
+/// Returns the field paths mentioned in `message`, in order.
 fn field_paths(message: &str) -> Vec<&str> {
     let words = message.split([' ', ',', '`']).map(|word| word.trim_end_matches(['.', ':', ';']));
     words.filter(|word| word.contains('.')).collect()
@@ -15,7 +15,7 @@ fn field_paths(message: &str) -> Vec<&str> {
 #[test]
 #[ignore = "slow"]
 fn the_overhead_of_a_load_generator_is_not_taken_for_storage() {
-    // The tables are of a cluster whose reads have a gamma distribution of shape 2 and mean 400 µs, so a median of 336 µs.
+    // The tables come from a cluster with gamma-distributed reads of shape 2 and mean 400 µs, so a median of 336 µs.
     // Its clients are 500 µs away, and the scenario says 200 µs.
     let path = |name: &str| root().join(format!("tests/data/fit/overhead-{name}"));
     let both = measured(&[("level:one", &read(path("one.csv"))), ("level:quorum", &read(path("quorum.csv")))]);
@@ -42,7 +42,7 @@ fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
     let delays = vec!["cluster.storage.read", "cluster.storage.write"];
     let conditions = vec!["cluster.replication.r", "cluster.replication.w", "clients.app.arrival.open.rate"];
     assert_eq!(named, [delays, conditions]);
-    // The coordinator has timed these requests, so the delay of clients is not free.
+    // These latencies were measured at the coordinator, so the client delay is not a free parameter.
     assert!(fit.delays().iter().all(|delay| delay.path != "network.client"));
 }
 

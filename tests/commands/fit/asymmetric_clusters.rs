@@ -1,4 +1,4 @@
-//! Clusters whose regions, levels or loads differ.
+//! Tests `fit` on clusters whose regions, consistency levels or loads differ.
 
 use dynamo_sim::{FitWarningKind, Scenario};
 
@@ -17,7 +17,7 @@ const STORAGE: (&str, &str) = ("cluster.storage", r#"{ "workers": 1, "read": "1m
 
 #[test]
 fn a_fit_warns_if_regions_differ_and_the_clients_are_in_several() {
-    // A quorum of four copies is three. East has them, and west must cross to it.
+    // A quorum of four replicas is three. East has three, so west must make a cross-region request.
     let warnings = |copies: &str, location: &str| {
         let scenario = with(&[
             ("cluster.regions", r#"["east", "west"]"#),
@@ -38,8 +38,8 @@ fn a_fit_warns_if_regions_differ_and_the_clients_are_in_several() {
 #[test]
 #[ignore = "slow"]
 fn a_measured_level_of_one_client_group_does_not_change_the_others() {
-    // Each node serves 700 reads of the batch and 33 of the app in a second, so most reads wait. At `one` it would serve
-    // 267, and the median read would not wait.
+    // Each node serves 700 `batch` reads and 33 `app` reads per second, so most reads wait. With both at `one` it would
+    // serve 267, and the median read would not wait.
     let group = |name: &str, level: &str, rate: u32| {
         format!(
             r#"{{ "name": "{name}", "r": "{level}", "arrival": {{ "open": {{ "rate": "{rate}/s" }} }}, "mix": {{ "get": 1 }} }}"#

@@ -1,10 +1,10 @@
-//! Tables of latencies that were measured at several consistency levels.
+//! Tests `fit` on tables of latencies measured at several consistency levels.
 
 use serde_json::{Value as Json, json};
 
 use super::report_readers::{assert_says, compared};
 
-/// The operation, the level and the lowest measured quantile of each series.
+/// Returns the operation, level and lowest measured quantile of each series.
 fn series(fit: &Json) -> Json {
     let all = fit["series"].as_array().unwrap();
     all.iter().map(|series| json!([series["op"], series["level"], series["quantiles"][0]["measured_ms"]])).collect()

@@ -1,4 +1,4 @@
-//! Fits to two consistency modes of a real Garage cluster, and forecasts of the third.
+//! Fits delays to two consistency modes of a real Garage cluster and forecasts the third, for the reference page.
 
 use std::fmt::Write;
 
@@ -8,7 +8,8 @@ use super::synthetic_clusters::covers;
 use super::{in_per_cent, measured};
 use crate::common::{read_table, root};
 
-/// P10, P50 and P90 of gets and puts at each node, and P99 where about a thousand requests were measured.
+/// Returns a CSV table of P10, P50 and P90 for gets and puts at each node, plus P99 where about a thousand requests
+/// were measured.
 fn quantiles(layout: &str, mode: &str) -> String {
     let mut text = String::from("op,client,quantile,latency_ms,samples\n");
     for row in read_table("tests/data/garage/latency.csv") {
@@ -23,12 +24,12 @@ fn quantiles(layout: &str, mode: &str) -> String {
 }
 
 fn row(table: &mut String, title: &str, series: &[ComparedSeries], op: &str) {
-    let own = || series.iter().filter(|series| series.operation == op);
+    let matching = || series.iter().filter(|series| series.operation == op);
     let errors = |fraction: f64| {
-        let quantiles = own().flat_map(|series| &series.quantiles).filter(|own| own.fraction == fraction);
-        in_per_cent(&quantiles.map(|own| own.error()).collect::<Vec<_>>())
+        let quantiles = matching().flat_map(|series| &series.quantiles).filter(|point| point.fraction == fraction);
+        in_per_cent(&quantiles.map(|point| point.error()).collect::<Vec<_>>())
     };
-    let ([p50, p90, p99], at_a) = ([0.5, 0.9, 0.99].map(errors), own().next().unwrap().quantiles[1]);
+    let ([p50, p90, p99], at_a) = ([0.5, 0.9, 0.99].map(errors), matching().next().unwrap().quantiles[1]);
     let _ = writeln!(
         table,
         "| {title} | {op} | {:.1} | {:.1} | {p50} | {p90} | {p99} |",
@@ -36,7 +37,7 @@ fn row(table: &mut String, title: &str, series: &[ComparedSeries], op: &str) {
     );
 }
 
-/// The rows of the reference page.
+/// Returns the Garage table and findings for the reference page.
 pub fn table() -> String {
     let mut table = String::from(
         "| layout | mode | | measured P50 at a, ms | simulated | P50 at a, b, c | P90 | P99 |\n|---|---|---|---|---|---|---|---|\n",
@@ -60,8 +61,9 @@ pub fn table() -> String {
         }
         let forecast = fit.scenario().fit(&measured(&[("put,level:one", &dangerous)]), &[]).unwrap();
         row(&mut table, &format!("{layout} | `dangerous`"), forecast.series(), "put");
-        let own = fit.forecasts().iter().find(|own| (own.level, own.operation) == ("one", "put")).unwrap();
-        let ((low, high), at_a) = (own.range_ms, forecast.series()[0].quantiles[1].measured_ms);
+        let predicted =
+            fit.forecasts().iter().find(|predicted| (predicted.level, predicted.operation) == ("one", "put")).unwrap();
+        let ((low, high), at_a) = (predicted.range_ms, forecast.series()[0].quantiles[1].measured_ms);
         let verdict = if covers(&[low, high], at_a) { "has" } else { "misses" };
         let kinds: Vec<String> = fit.warnings().iter().map(|warning| format!("`{}`", warning.kind.name())).collect();
         let kinds =

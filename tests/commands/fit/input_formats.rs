@@ -1,15 +1,15 @@
-//! The formats of measured latencies.
+//! Tests the input formats that `fit` accepts for measured latencies.
 
 use dynamo_sim::{InputFile, Measurements};
 
 use super::{compared, measured, small};
 use crate::common::{folder, has_all, root};
 
-/// Each series by name, with its fractions and milliseconds.
+/// Returns the name of each series in `text`, with its `(quantile, milliseconds)` points.
 fn read(text: &str) -> Vec<(String, Vec<(f64, f64)>)> {
     let fit = compared(&small(), text);
     let points = |series: &dynamo_sim::ComparedSeries| {
-        series.quantiles.iter().map(|own| (own.fraction, own.measured_ms)).collect()
+        series.quantiles.iter().map(|quantile| (quantile.fraction, quantile.measured_ms)).collect()
     };
     fit.series().iter().map(|series| (series.name.clone(), points(series))).collect()
 }
@@ -18,12 +18,12 @@ fn fixture(name: &str) -> String {
     crate::common::read(root().join("tests/data/import").join(name))
 }
 
-/// All that is read from a text, without a simulation.
+/// Returns the `Debug` output of the parsed measurements, without running a simulation.
 fn shown(text: &str) -> String {
     format!("{:?}", measured(&[("", text)]))
 }
 
-/// The operation and the quantiles of each series.
+/// Returns the operation and quantiles of each series, as comparable strings.
 pub(super) fn points(text: &str) -> Vec<String> {
     labelled_points("", text)
 }
@@ -31,22 +31,27 @@ pub(super) fn points(text: &str) -> Vec<String> {
 pub(super) fn labelled_points(label: &str, text: &str) -> Vec<String> {
     let between =
         |series: &str, from: &str, to: &str| series.split_once(from).unwrap().1.split_once(to).unwrap().0.to_string();
-    let own = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");
-    format!("{:?}", measured(&[(label, text)])).split("Series {").skip(1).map(own).collect()
+    let summarize = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");
+    format!("{:?}", measured(&[(label, text)])).split("Series {").skip(1).map(summarize).collect()
 }
 
 #[test]
 fn outputs_of_load_generators_and_dashboards_are_read_unedited() {
     let table = "quantile,get_ms,put_ms\n0.5,1.2,1\n0.95,2,1.7\n0.99,2.5,2.1\n";
     let percents = "op,50%,95%,99%\nread,1.2ms,2ms,2.5ms\nwrite,1ms,1.7ms,2.1ms\n".to_string();
-    let own = [include_str!("../../data/fit/files/stress.txt"), include_str!("../../data/fit/files/latte.txt")];
-    let german = own[0].replace("1.2 ms", "1,2 ms");
-    for text in
-        [fixture("ycsb-summary.txt"), fixture("percentiles-across.csv"), percents, german, own[0].into(), own[1].into()]
-    {
+    let reports = [include_str!("../../data/fit/files/stress.txt"), include_str!("../../data/fit/files/latte.txt")];
+    let german = reports[0].replace("1.2 ms", "1,2 ms");
+    for text in [
+        fixture("ycsb-summary.txt"),
+        fixture("percentiles-across.csv"),
+        percents,
+        german,
+        reports[0].into(),
+        reports[1].into(),
+    ] {
         assert_eq!(points(&text), points(table), "{text}");
     }
-    assert!(own.iter().all(|text| shown(text).contains(r#"level: Some("local_one")"#) && shown(text).contains("the load in line")));
+    assert!(reports.iter().all(|text| shown(text).contains(r#"level: Some("local_one")"#) && shown(text).contains("the load in line")));
     assert_eq!(points(&fixture("dashboard-p99.csv")), points("quantile,get_ms,put_ms\n0.99,9.56,6.51\n"));
     for name in ["ycsb-raw.csv", "stress-tags.hdr"] {
         assert_eq!(shown(&fixture(name)).matches("count: Some(300)").count(), 2, "{name}");
@@ -138,7 +143,7 @@ fn an_hdr_percentile_listing_may_repeat_rounded_percentiles() {
 
 #[test]
 fn a_damaged_file_is_refused_with_its_line() {
-    for (text, says) in [
+    for (text, expected) in [
         ("quantile,get_ms\n0.5,4\n0.9,3\n", &["m.txt:3:", "faster", "line 2"][..]),
         ("quantile,get_ms\n0.5,4\n0.5,4\n", &["m.txt:3:", "repeats", "line 2"]),
         ("quantile,get\n0.5,4\n", &["unit"]),
@@ -153,7 +158,7 @@ fn a_damaged_file_is_refused_with_its_line() {
         ("proxy histograms\nPercentile Read Latency\n50% 0.00\n", &["no latencies"]),
     ] {
         let error = Measurements::default().with("", &InputFile::from_text("m.txt", text)).unwrap_err().to_string();
-        assert!(has_all(&error, says), "{text:?}: {error}");
+        assert!(has_all(&error, expected), "{text:?}: {error}");
     }
 }
 

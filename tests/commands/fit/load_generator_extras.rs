@@ -1,7 +1,8 @@
-//! Load testers whose output has more than latencies: other metrics, phases of a request, and failures.
+//! Tests `fit` on load generator output that has more than latencies: other metrics, request phases and failures.
 //!
-//! The reports in `tests/data/fit/testers` are those of the tools themselves, against a local server. Expected values
-//! are as they print them.
+//! The reports in `tests/data/fit/testers` were produced by the tools themselves against a local server. Expected
+//! values
+//! are the ones they print.
 
 use dynamo_sim::{FitWarningKind, InputFile, Measurements};
 
@@ -13,7 +14,7 @@ pub(super) fn file(name: &str) -> String {
     crate::common::read(format!("tests/data/fit/testers/{name}"))
 }
 
-/// `expected` is a table of quantiles, with a space for each line end.
+/// Asserts that `text` parses to `expected`, a quantile table whose rows are separated by spaces.
 #[track_caller]
 pub(super) fn is_read(label: &str, text: &str, expected: &str) {
     assert_eq!(labelled_points(label, text), points(&format!("quantile,{}", expected.replace(' ', "\n"))));
@@ -25,17 +26,17 @@ pub(super) fn refusal(label: &str, text: &str) -> String {
 }
 
 #[track_caller]
-pub(super) fn is_refused(label: &str, text: &str, says: &str) {
+pub(super) fn is_refused(label: &str, text: &str, expected: &str) {
     let error = refusal(label, text);
-    assert!(error.contains(says), "{error}");
+    assert!(error.contains(expected), "{error}");
 }
 
-/// Twenty times these rows, which gives only a median.
+/// Returns a table that repeats `rows` 20 times, which is enough only for a median.
 fn table(head: &str, rows: &str) -> String {
     format!("{head}\n{}", format!("{rows}\n").repeat(20))
 }
 
-/// They have 40 to 1,188 requests, too few for their highest percentiles.
+/// The reports cover 40 to 1,188 requests, too few for their highest percentiles.
 #[test]
 fn reports_are_read_as_printed_and_as_pasted() {
     for (name, label, expected) in [
@@ -69,7 +70,10 @@ fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
     is_read("", &file("no-errors.csv").replace("0.00%", "1%"), "put_ms 50,1.07");
     is_refused("", &file("no-errors.csv").replace("0.00%", "30%"), "30.00% of the puts failed");
     let warns = |name| {
-        compared(&small(), &file(name)).warnings().iter().any(|one| one.kind == FitWarningKind::MeasuredFailures)
+        compared(&small(), &file(name))
+            .warnings()
+            .iter()
+            .any(|warning| warning.kind == FitWarningKind::MeasuredFailures)
     };
     assert_eq!(["locust-failing.csv", "locust-posts.csv"].map(warns), [true, false]);
 }
@@ -98,9 +102,9 @@ fn the_percentiles_of_locust_are_rounded_and_its_names_tell_posts_apart() {
 
 #[test]
 fn only_whole_requests_count_in_the_tables_of_k6_hey_and_vegeta() {
-    let column = |name, start: &str, at: usize, heading: &str| {
+    let column = |name, start: &str, index: usize, heading: &str| {
         let text = file(name);
-        let cells = text.lines().filter(|row| row.starts_with(start)).map(|row| row.split(',').nth(at).unwrap());
+        let cells = text.lines().filter(|row| row.starts_with(start)).map(|row| row.split(',').nth(index).unwrap());
         points(&format!("{heading}\n{}", Vec::from_iter(cells).join("\n")))
     };
     assert_eq!(points(&file("k6.csv")), column("k6.csv", "http_req_duration", 2, "get_ms"));

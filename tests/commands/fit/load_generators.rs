@@ -1,4 +1,4 @@
-//! The default outputs of load generators, and a scenario that fits them already.
+//! Tests `fit` on the default output of load generators, and on a scenario that is already calibrated.
 
 use serde_json::Value as Json;
 
@@ -14,18 +14,23 @@ fn series(folder: &Folder, options: &str) -> Vec<Json> {
     fit["series"].as_array().unwrap().clone()
 }
 
-/// The name of each series, with its lowest measured quantile.
+/// Returns the name of each series with its lowest measured quantile.
 fn measured(folder: &Folder, options: &str) -> String {
     let series = series(folder, &format!("--samples 4000 {options}"));
-    let one = |one: &Json| {
-        format!("{} {}", one["name"].as_str().unwrap(), one["quantiles"][0]["measured_ms"].as_f64().unwrap())
+    let describe = |entry: &Json| {
+        format!("{} {}", entry["name"].as_str().unwrap(), entry["quantiles"][0]["measured_ms"].as_f64().unwrap())
     };
-    series.iter().map(one).collect::<Vec<_>>().join(", ")
+    series.iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
 fn largest_error(folder: &Folder, options: &str) -> f64 {
-    let error = |one: &Json| (one["simulated_ms"].as_f64().unwrap() / one["measured_ms"].as_f64().unwrap() - 1.0).abs();
-    series(folder, options).iter().flat_map(|one| one["quantiles"].as_array().unwrap()).map(error).fold(0.0, f64::max)
+    let error =
+        |entry: &Json| (entry["simulated_ms"].as_f64().unwrap() / entry["measured_ms"].as_f64().unwrap() - 1.0).abs();
+    series(folder, options)
+        .iter()
+        .flat_map(|entry| entry["quantiles"].as_array().unwrap())
+        .map(error)
+        .fold(0.0, f64::max)
 }
 
 fn never_worse(seeds: std::ops::RangeInclusive<u32>) {
@@ -57,8 +62,8 @@ fn the_levels_in_the_command_line_of_ycsb_are_taken() {
     assert_eq!(measured(&with(&report), "--measured m"), "get at one 1.14, put at one 0.946");
     let mixed = with(&report.replace("writeconsistencylevel=ONE", "writeconsistencylevel=ALL"));
     assert_eq!(measured(&mixed, "--measured m"), "get at one 1.14, put at all 0.946");
-    let of_reads = with(&report.replace("writeconsistencylevel", "other"));
-    assert_eq!(measured(&of_reads, "--measured m"), "get at one 1.14, put 0.946");
+    let reads_only = with(&report.replace("writeconsistencylevel", "other"));
+    assert_eq!(measured(&reads_only, "--measured m"), "get at one 1.14, put 0.946");
     mixed.refused_with("fit s.json --measured write-level:one=m", 2, &["m:", "writes", " all", " one"]);
 }
 
@@ -77,17 +82,20 @@ fn a_column_of_elapsed_time_is_not_read_as_latency() {
 fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
     // Reads take 4 ms, of which 3 pass until the first byte. Writes take 12 ms.
     let rows = |row: &dyn Fn(usize, usize) -> String| {
-        String::from_iter((0..80).map(|at| row(1_700_000_000_000 + 5 * at, at % 2)))
+        String::from_iter((0..80).map(|timestamp| row(1_700_000_000_000 + 5 * timestamp, timestamp % 2)))
     };
     for labels in [["read", "write"], ["Read user", "Write user"], ["GET /user", "putUser"]] {
-        let rows = rows(&|at, kind| format!("{at},{},{},200,true,{},0\n", [4, 12][kind], labels[kind], [3, 9][kind]));
+        let rows = rows(&|timestamp, kind| {
+            format!("{timestamp},{},{},200,true,{},0\n", [4, 12][kind], labels[kind], [3, 9][kind])
+        });
         let failed = "1700000000000,1,read,\"Test failed:\n\n*** received: a\",false,1,0\n".repeat(20);
         let folder = with(&format!("timeStamp,elapsed,label,responseCode,success,Latency,Connect\n{rows}{failed}"));
         assert_eq!(measured(&folder, "--measured m"), "get 4, put 12");
         assert_eq!(measured(&folder, "--measured column:Latency=m"), "get 3, put 9");
         folder.refused("fit s.json --measured column:Latncy=m", 2, "Latency");
     }
-    let rows = rows(&|at, kind| format!("{},{at}000,{}\n", ["READ", "UPDATE"][kind], [4_000, 12_000][kind]));
+    let rows =
+        rows(&|timestamp, kind| format!("{},{timestamp}000,{}\n", ["READ", "UPDATE"][kind], [4_000, 12_000][kind]));
     let folder = with(&format!("operation,timestamp_us,latency_us\n{rows}"));
     assert_eq!(measured(&folder, "--measured m --set clients.app.mix.update=0.3"), "get 4, put 12");
 }

@@ -1,4 +1,4 @@
-//! `fit`: measured latencies beside simulated ones, and delays that are fitted to them.
+//! Tests for `fit`, which compares measured with simulated latencies and fits delays to the measurements.
 
 mod advice;
 mod assumptions;
@@ -31,7 +31,7 @@ fn reference_forecasts_have_the_stated_errors() {
     assert_golden("results/reference/fit.md", &page, "scripts/reference.sh fit");
 }
 
-/// A read asks its coordinator and one other replica, so it takes a round trip and an access.
+/// A read uses its coordinator and one other replica, so it takes one round trip and one storage access.
 const SMALL: &str = r#"{ "version": 1, "duration": "2s",
   "cluster": { "nodes": 3, "replication": { "r": "quorum", "w": "quorum" }, "reads": { "ask": "needed", "order": "nearest" },
     "versioning": "last_write_wins", "anti_entropy": "off", "read_repair": "off",
@@ -48,7 +48,7 @@ fn only_gets() -> Scenario {
     small().set("clients.app.mix", r#"{ "get": 1 }"#).unwrap()
 }
 
-/// Texts with their labels.
+/// Parses `(label, text)` pairs into measurements.
 fn measured(texts: &[(&str, &str)]) -> Measurements {
     let add = |all: Measurements, (label, text): &(&str, &str)| all.with(label, &InputFile::from_text("m.txt", text));
     texts.iter().try_fold(Measurements::default(), add).unwrap()
@@ -87,7 +87,7 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
     assert!(at_one.level == "one" && (low..high).contains(&0.693) && high > 1.5 * low, "{at_one:?}");
     assert!(fit.forecasts().iter().all(|forecast| forecast.level != "quorum"));
 
-    // Each fit of the axis is as good, and together they have that spread.
+    // All fits on the axis match equally well, and together they span the forecast range.
     let medians = |level: &str| {
         let scenario = Scenario::from_text(&fit.range_json(None).unwrap()).unwrap().set("duration", "300ms").unwrap();
         let sweep = scenario.set("cluster.replication.r", level).unwrap().sweep().unwrap();
@@ -96,13 +96,16 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
     let (quorum, one) = (medians("quorum"), medians("one"));
     assert!(quorum.len() == 9 && quorum.iter().all(|ms| (ms / 2.763 - 1.0).abs() < 0.1), "{quorum:?}");
     assert!(one.iter().any(|ms| *ms < 1.2 * low) && one.iter().any(|ms| *ms > high / 1.2), "{one:?}");
-    assert_eq!([fit.range(), fit.scenario().clone()].map(|own| own.validate().unwrap().setting_count()), [9, 1]);
+    assert_eq!(
+        [fit.range(), fit.scenario().clone()].map(|variant| variant.validate().unwrap().setting_count()),
+        [9, 1]
+    );
 
     let paused = r#"[{"at": "100ms", "for": "5ms", "pause": {"nodes": "n1"}}]"#;
     let sweep = fit.range().set("duration", "300ms").unwrap().set("script", paused).unwrap().sweep().unwrap();
     assert!(sweep.text(200).unwrap().contains("get P50"));
 
-    // A fit is no choice.
+    // `choose` does not treat the alternative fits as options.
     let plan = fit.range().require("get.latency.p50<3ms").unwrap().plan_choice().unwrap();
     assert!(plan.setting_count() > 1 && plan.notices().iter().any(|notice| notice.contains("only the best fit")));
 }
@@ -111,7 +114,7 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
 fn two_consistency_levels_separate_network_from_storage_delay() {
     let both = measured(&[("", AT_QUORUM), ("level:ONE", AT_ONE)]);
     let fit = only_gets().fit_with(&both, &options(&BOTH, 40)).unwrap();
-    let [network, read] = [0, 1].map(|at| fit.delays()[at].p50_ms);
+    let [network, read] = [0, 1].map(|index| fit.delays()[index].p50_ms);
     assert!((network - 1.0).abs() < 0.1 && (read / 0.693 - 1.0).abs() < 0.1, "{network} {read}");
     assert_eq!(fit.series()[1].name, "get at one");
     assert!(fit.warnings()[0].text.contains("budget of 40") && fit.delays()[0].p50_range_ms.is_none());
@@ -124,12 +127,12 @@ fn fit_preserves_scripted_node_pauses_and_they_dominate_the_predicted_p99_of_hed
     let text = |name: &str| crate::common::read(root().join(format!("tests/data/fit/pauses-{name}")));
     let script = serde_json::from_str::<serde_json::Value>(&text("truth.json")).unwrap()["script"].take();
     let both = measured(&[("", &text("quorum.csv")), ("level:one", &text("one.csv"))]);
-    // The tables are of a driver that takes any replica. Cassandra's own would avoid the paused one.
+    // The tables come from a driver that picks any replica. Cassandra's own driver would avoid the paused one.
     let start = load("start").set("clients.app.routing.ring_aware.order", "random").unwrap();
     let fit = start.set("script", script).unwrap().fit_with(&both, &options(&BOTH, 10)).unwrap();
     assert!(!kinds(&fit).contains(&FitWarningKind::Pauses));
-    // They explain the tails, so the disks need none.
-    assert!(fit.series().iter().all(|own| own.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);
+    // The pauses explain the tail latencies, so the fitted storage delay needs no long tail.
+    assert!(fit.series().iter().all(|series| series.quantiles[4].error().abs() < 0.1) && fit.delays()[1].p99_ms < 10.0);
     // A paused coordinator cannot hedge. It has 3 % of the requests, and a third of them wait over 100 of its 150 ms.
     let hedged = fit.scenario().clone().set("cluster.reads.hedge", "3ms").unwrap().run().unwrap();
     assert!((hedged.metric("get.latency.p99").unwrap() / 101.0 - 1.0).abs() < 0.2);
@@ -146,7 +149,8 @@ fn a_long_tail_without_known_pauses_gets_a_warning() {
 
 #[test]
 fn fit_simulates_whole_periods_of_a_repeating_node_pause() {
-    // All nodes pause for 1.2 s in 5 s, so 1 request in 10 waits over 0.7 s. In the 16 s that have enough, more would.
+    // All nodes pause for 1.2 s every 5 s, so 1 request in 10 waits over 0.7 s. Simulating only the 16 s needed for
+    // enough samples would give more.
     let script = r#"[{"at": "0s", "for": "1200ms", "repeat": {"every": "5s", "times": 4}, "pause": {"nodes": "all"}}]"#;
     let set = [("script", script), ("duration", "18s"), ("cluster.replication.r", "one")];
     let scenario = only_gets().overrides(set.map(|(path, value)| (path.into(), value.into())));
@@ -159,8 +163,9 @@ fn a_measurement_is_simulated_at_the_rate_in_its_label() {
     // Each of three nodes is an M/M/1 queue that serves 1000/s, so the median is ln 2 / (1000/s - rate / 3).
     let storage = r#"{ "workers": 1, "read": { "exponential": { "mean": "1ms" } } }"#;
     let scenario = only_gets().set("cluster.storage", storage).unwrap().set("duration", "1min").unwrap();
-    let at = |ms: &str| format!("quantile,get_ms\n0.5,{ms}\n");
-    let both = measured(&[("level:one,rate:300", &at("0.770")), ("level:one,rate:1500/s", &at("1.386"))]);
+    let median_table = |ms: &str| format!("quantile,get_ms\n0.5,{ms}\n");
+    let both =
+        measured(&[("level:one,rate:300", &median_table("0.770")), ("level:one,rate:1500/s", &median_table("1.386"))]);
     let fit = scenario.fit(&both, &[]).unwrap();
     assert_eq!((kinds(&fit), &fit.series()[1].name[..]), (vec![], "get at one and 1500/s"), "{}", fit.csv());
 }
@@ -243,8 +248,8 @@ fn the_command_writes_the_same_files_with_any_number_of_jobs() {
     let command = "fit small.json --measured get=reads.csv --free network --budget 9 --set cluster.nodes=4";
     let printed = folder.ok(&format!("{command} -j 1"));
     assert_eq!(folder.ok(&format!("{command} -j 3 -o other.json")), printed);
-    for (one, other) in [("small-fitted.json", "other.json"), ("small-fitted.svg", "other.svg")] {
-        assert_eq!(folder.read(one), folder.read(other));
+    for (serial, parallel) in [("small-fitted.json", "other.json"), ("small-fitted.svg", "other.svg")] {
+        assert_eq!(folder.read(serial), folder.read(parallel));
     }
     assert_eq!(folder.json("other.json")["cluster"]["nodes"], 4);
     folder.refused(command, 4, "small-fitted.json");
@@ -263,7 +268,7 @@ fn the_command_writes_the_same_files_with_any_number_of_jobs() {
 #[test]
 fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
     let folder = folder(&[("small.json", SMALL), ("reads.csv", "50%,4ms\n")]);
-    for (arguments, says) in [
+    for (arguments, expected) in [
         ("get=reads.csv --free netwrk", &["`network`?"][..]),
         ("reads.csv", &["reads.csv:", "get=FILE", "put=FILE"]),
         ("delete=reads.csv", &["reads.csv", "`delete`", "`mix`"]),
@@ -276,7 +281,7 @@ fn what_cannot_be_fitted_is_refused_before_anything_is_written() {
         ("get=reads.csv --samples 5", &["4000", "1000000"]),
         ("get=reads.csv --samples 4000 --set clients.app.mix.get=0.000001", &["too few requests"]),
     ] {
-        folder.refused_with(&format!("fit small.json --measured {arguments}"), 2, says);
+        folder.refused_with(&format!("fit small.json --measured {arguments}"), 2, expected);
     }
     assert_eq!(folder.files(".").len(), 2);
 }

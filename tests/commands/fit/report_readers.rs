@@ -1,4 +1,4 @@
-//! The readers of `fit` take what a report has.
+//! Tests how `fit` reads means, failures, not-found responses and consistency levels from load generator reports.
 
 use dynamo_sim::{InputFile, Measurements, Scenario};
 use serde_json::{Value as Json, json};
@@ -10,7 +10,7 @@ fn file(name: &str) -> String {
     read(format!("tests/data/measurements/{name}"))
 }
 
-/// The JSON of a comparison with a report.
+/// Compares the base scenario with the report in `text`, and returns the result as JSON.
 pub fn compared(label: &str, text: &str) -> Json {
     let scenario = Scenario::from_text(&file("base.json")).unwrap().set("clients.0.mix.update", 1).unwrap();
     // At a high rate the samples take little virtual time.
@@ -19,7 +19,7 @@ pub fn compared(label: &str, text: &str) -> Json {
     serde_json::from_str(&scenario.fit(&measured, &[]).unwrap().json()).unwrap()
 }
 
-/// The highest quantile that is used of each operation.
+/// Returns the highest quantile used for each operation.
 fn tails(fit: &Json) -> Json {
     let mut tails = json!({});
     for series in fit["series"].as_array().unwrap() {
@@ -30,17 +30,17 @@ fn tails(fit: &Json) -> Json {
 }
 
 #[track_caller]
-pub fn assert_says(texts: &Json, words: &str) {
-    assert!(texts.to_string().contains(words), "{texts}");
+pub fn assert_says(texts: &Json, expected: &str) {
+    assert!(texts.to_string().contains(expected), "{texts}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_cluster_that_is_fitted_without_a_median_has_the_measured_mean() {
-    let place = measurement_files();
-    place.ok("fit reads.json --measured ycsb-without-a-median.txt --free network,storage -o fitted.json");
-    place.ok("run fitted.json --set sweep=null --set duration=40s -o out");
-    let mean = place.json("out/summary.json")["metrics"]["get.latency.mean_ms"].as_f64().unwrap();
+    let dir = measurement_files();
+    dir.ok("fit reads.json --measured ycsb-without-a-median.txt --free network,storage -o fitted.json");
+    dir.ok("run fitted.json --set sweep=null --set duration=40s -o out");
+    let mean = dir.json("out/summary.json")["metrics"]["get.latency.mean_ms"].as_f64().unwrap();
     assert!((mean / 2.0 - 1.0).abs() < 0.1, "{mean}");
 }
 
@@ -108,7 +108,7 @@ fn an_absent_key_is_an_answer() {
     }
 }
 
-/// 5,000 errors of 500 s × 10,000/s are a tenth of the requests above P99.
+/// 5,000 errors in 500 s at 10,000/s are a tenth of the requests above P99.
 #[test]
 fn the_errors_of_a_long_run_of_hey_are_a_share_of_all_its_requests() {
     assert_eq!(tails(&compared("get=", &file("hey-long.txt"))), json!({ "get": 0.99 }));

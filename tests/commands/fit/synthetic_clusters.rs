@@ -1,4 +1,6 @@
-//! Fits to the percentiles of clusters whose delays the fit does not see, and forecasts at a third level and with hedges.
+//! Fits delays to the percentiles of simulated clusters whose true delays are hidden, then forecasts a third
+//! consistency
+//! level and hedged reads, for the reference page.
 
 use std::fmt::Write;
 
@@ -13,7 +15,7 @@ fn with(scenario: &Scenario, fields: &Json) -> Scenario {
         .overrides(fields.as_object().unwrap().iter().map(|(path, value)| (path.clone(), value.to_string())))
 }
 
-/// Quantiles of the gets of a run in which a field has a value, in milliseconds.
+/// Runs `scenario` with one override and returns the get latency quantiles in milliseconds.
 fn quantiles<const N: usize>(scenario: &Scenario, (path, value): (&str, &str), fractions: [f64; N]) -> [f64; N] {
     let table = scenario.clone().set(path, value).unwrap().run().unwrap().file("latency.csv").unwrap();
     let table = String::from_utf8(table).unwrap();
@@ -23,19 +25,23 @@ fn quantiles<const N: usize>(scenario: &Scenario, (path, value): (&str, &str), f
     })
 }
 
-/// Some percentiles of two minutes, as a load generator would print them.
+/// Returns a percentile table for a two-minute run, as a load generator would print it.
 fn table_at(truth: &Scenario, level: &str) -> String {
     let fractions = [0.5, 0.75, 0.9, 0.95, 0.99];
     let rows = fractions.iter().zip(quantiles(&truth.clone().seed(77), ("cluster.replication.r", level), fractions));
-    format!("quantile,get_ms,samples\n{}", String::from_iter(rows.map(|(at, ms)| format!("{at},{ms},60000\n"))))
+    format!(
+        "quantile,get_ms,samples\n{}",
+        String::from_iter(rows.map(|(fraction, ms)| format!("{fraction},{ms},60000\n")))
+    )
 }
 
-/// Whether a value lies within 5 % of the range of some forecasts.
+/// Returns whether `value` lies within 5% of the range of `forecasts`.
 pub fn covers(forecasts: &[f64], value: f64) -> bool {
-    forecasts.iter().any(|own| 0.95 * own <= value) && forecasts.iter().any(|own| 1.05 * own >= value)
+    forecasts.iter().any(|forecast| 0.95 * forecast <= value)
+        && forecasts.iter().any(|forecast| 1.05 * forecast >= value)
 }
 
-/// The rows of the reference page. They end with how many meet their bounds.
+/// Returns the table for the reference page, followed by how many forecasts meet their bounds.
 pub fn table() -> String {
     let mut table = String::from(
         "| cluster | P50, P95, P99 at `all` | at `quorum` with hedges | in the range | widest range |\n|---|---|---|---|---|\n",
@@ -52,10 +58,10 @@ pub fn table() -> String {
         let range: Json = serde_json::from_str(&fit.range_json(None).unwrap()).unwrap();
         let points = range["sweep"]["axes"][0]["points"].as_array().unwrap();
         for change in [("cluster.replication.r", "all"), ("cluster.reads.hedge", cluster["hedge"].as_str().unwrap())] {
-            let of = |scenario: &Scenario| quantiles(scenario, change, [0.5, 0.95, 0.99]);
-            let fits: Vec<[f64; 3]> = points.iter().map(|point| of(&with(&known, &point["set"]))).collect();
-            for (at, value) in of(&truth).into_iter().enumerate() {
-                let forecasts: Vec<f64> = fits.iter().map(|fit| fit[at]).collect();
+            let simulate = |scenario: &Scenario| quantiles(scenario, change, [0.5, 0.95, 0.99]);
+            let fits: Vec<[f64; 3]> = points.iter().map(|point| simulate(&with(&known, &point["set"]))).collect();
+            for (index, value) in simulate(&truth).into_iter().enumerate() {
+                let forecasts: Vec<f64> = fits.iter().map(|fit| fit[index]).collect();
                 errors.push(forecasts[0] / value - 1.0);
                 covered += usize::from(covers(&forecasts, value));
                 widest = forecasts

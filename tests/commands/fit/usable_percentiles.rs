@@ -1,4 +1,4 @@
-//! Which percentiles of a measurement are used: every reader has the same rule for failures, and for too few requests.
+//! Tests which measured percentiles `fit` uses. All readers share the rules for failures and for too few requests.
 
 use dynamo_sim::{InputFile, Measurements};
 
@@ -7,12 +7,12 @@ use super::load_generator_extras::{file, is_read, is_refused, refusal};
 use super::{measured, small};
 use crate::common::assert_has_all;
 
-/// A report of `good` requests that succeeded and `bad` ones that timed out, with a median of 2 ms and a P99 of 9 ms.
+/// Builds a report of `good` successful and `bad` timed-out requests, with a median of 2 ms and a P99 of 9 ms.
 type Report = fn(usize, usize) -> String;
 
 fn samples(head: &str, (good, bad): (usize, usize), row: impl Fn(usize, bool) -> String) -> String {
-    let of_good = (0..good).map(|number| row(if number % 50 == 49 { 9 } else { 2 }, true));
-    format!("{head}{}\n", of_good.chain((0..bad).map(|_| row(2000, false))).collect::<Vec<_>>().join("\n"))
+    let successes = (0..good).map(|number| row(if number % 50 == 49 { 9 } else { 2 }, true));
+    format!("{head}{}\n", successes.chain((0..bad).map(|_| row(2000, false))).collect::<Vec<_>>().join("\n"))
 }
 
 fn percent(part: usize, rest: usize) -> f64 {
@@ -111,12 +111,12 @@ const SAMPLES: [(&str, Report); 7] = [
         samples("response-time,Response-delay,Response-read,status-code\n", (good, bad), row)
     }),
     ("the raw data of YCSB", |good, bad| {
-        let of = |name, counts| {
+        let section = |name, counts| {
             samples(&format!("{name} latency raw data: op, timestamp(ms), latency(us)\n"), counts, |ms, _| {
                 format!("{name},1,{ms}000")
             })
         };
-        of("READ", (good, 0)) + &of("READ-FAILED", (0, bad))
+        section("READ", (good, 0)) + &section("READ-FAILED", (0, bad))
     }),
     ("the raw data of go-ycsb", |good, bad| {
         let row = |ms, ok| format!("READ{},1,{ms}000", if ok { "" } else { "_ERROR" });
@@ -124,7 +124,7 @@ const SAMPLES: [(&str, Report); 7] = [
     }),
 ];
 
-/// Whether the median and the P99 of a text are used, or why it is refused.
+/// Returns whether the median and the P99 in `text` are used, or the error if it is rejected.
 fn used(text: &str) -> Result<[bool; 2], String> {
     Measurements::default().with("get", &InputFile::from_text("m", text)).map_err(|error| error.to_string())?;
     let points = labelled_points("get", text).concat();
@@ -149,7 +149,10 @@ fn every_reader_leaves_out_the_percentiles_that_failures_or_chance_may_decide() 
             (5, 0, Err("at least 20")),
         ] {
             let found = used(&report(good, bad));
-            if !expected.map_or_else(|says| found.as_ref().is_err_and(|it| it.contains(says)), |it| found == Ok(it)) {
+            if !expected.map_or_else(
+                |message| found.as_ref().is_err_and(|value| value.contains(message)),
+                |value| found == Ok(value),
+            ) {
                 wrong.push(format!("{name}, {good} and {bad}: {found:?}"));
             }
         }
@@ -180,7 +183,7 @@ fn samples_that_wrk_has_added_get_a_warning() {
     let text = file("wrk-padded.txt");
     let warns = |text: &str| warnings(text).contains(&"synthetic_samples");
     assert_eq!(
-        [&text, &text.replace("25.01ms", "17.80ms"), &file("wrk2.txt")].map(|it| warns(it)),
+        [&text, &text.replace("25.01ms", "17.80ms"), &file("wrk2.txt")].map(|report| warns(report)),
         [true, false, false]
     );
 }

@@ -1,4 +1,4 @@
-//! Histories with other encodings, comments and errors keep their verdicts.
+//! Tests that `history` gives the correct verdict regardless of text encoding, comments and error columns.
 
 use dynamo_sim::{History, Status};
 
@@ -19,11 +19,13 @@ fn histories_with_unusual_encodings_and_syntax_get_the_right_verdicts() {
     assert_eq!(verdict(fixture_file("history-utf16.edn")), (3, Status::Violated));
 }
 
-/// A write of 1, a write of 2 that is marked or fails, and a read.
+/// Builds a history: a write of 1, a write of 2 whose lines start with `marker` and that ends in `outcome`, and a read.
 fn events(line: fn([&str; 4]) -> String, marker: &str, outcome: &str, read: &str) -> String {
     let second = |kind| format!("{marker}{}", line(["1", kind, "write", "2"]));
-    let [first, third] = [["0", "write", "1", "1"], ["2", "read", "nil", read]]
-        .map(|[process, f, asked, got]| line([process, "invoke", f, asked]) + &line([process, "ok", f, got]));
+    let [first, third] =
+        [["0", "write", "1", "1"], ["2", "read", "nil", read]].map(|[process, f, argument, result]| {
+            line([process, "invoke", f, argument]) + &line([process, "ok", f, result])
+        });
     format!("\u{feff}{first}{}{}{third}", second("invoke"), second(outcome))
 }
 

@@ -1,15 +1,15 @@
-//! Histories in which much has failed.
+//! Tests `history` on histories with failed or unfinished operations.
 
 use crate::common::assert_line;
 use crate::common::measurement_files;
 
 #[test]
 fn a_history_whose_reads_all_failed_is_inconclusive() {
-    let place = measurement_files();
-    place.exits("history no-read-succeeded.edn", 3, &["no read succeeded"]);
-    place.exits("history no-read-succeeded.edn --format json", 3, &["undecided"]);
-    place.write("own.jsonl", place.ok("history no-read-succeeded.edn --to jsonl"));
-    place.exits("history own.jsonl", 3, &["no read succeeded"]);
+    let dir = measurement_files();
+    dir.exits("history no-read-succeeded.edn", 3, &["no read succeeded"]);
+    dir.exits("history no-read-succeeded.edn --format json", 3, &["undecided"]);
+    dir.write("own.jsonl", dir.ok("history no-read-succeeded.edn --to jsonl"));
+    dir.exits("history own.jsonl", 3, &["no read succeeded"]);
 
     let write = "0 :invoke :write 1\n0 :ok :write 1\n";
     for (rest, status) in [
@@ -18,16 +18,16 @@ fn a_history_whose_reads_all_failed_is_inconclusive() {
         ("1 :invoke :read nil\n0 :invoke :cas [1 2]\n0 :ok :cas [1 2]\n", 0),
         ("1 :invoke :read nil\n0 :invoke :cas [7 2]\n0 :ok :cas [7 2]\n", 1),
     ] {
-        place.write("h.txt", format!("{write}{rest}"));
-        place.exits("history h.txt", status, &[]);
+        dir.write("h.txt", format!("{write}{rest}"));
+        dir.exits("history h.txt", status, &[]);
     }
 }
 
 #[test]
 fn a_failed_write_is_blamed_only_if_no_other_had_its_value() {
-    let place = measurement_files();
+    let dir = measurement_files();
     let name = "a-stale-read-is-blamed-on-a-failed-cas.txt";
-    assert!(!place.exits(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
-    place.write("h.txt", place.read(name).replace(":write 5", ":write 4"));
-    assert_line(&place.screen("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
+    assert!(!dir.exits(&format!("history {name}"), 1, &["not linearizable"]).contains("note:"));
+    dir.write("h.txt", dir.read(name).replace(":write 5", ":write 4"));
+    assert_line(&dir.screen("history h.txt", 1), &["note:", "5", "line 4", "failed"]);
 }

@@ -1,4 +1,4 @@
-//! Histories in the spellings of other tools, and of registers that do not begin empty.
+//! Tests `history` on other tools' formats, and on registers with a non-empty initial value.
 
 use crate::common::{Folder, folder, read};
 
@@ -14,7 +14,7 @@ fn each_register_may_have_its_own_initial_value() {
     let rows = |calls: &[(&str, u8)]| {
         String::from_iter(calls.iter().map(|(f, value)| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n")))
     };
-    // The first value may be written again, but a register has only one, and it does not come back by itself.
+    // The initial value may be written again, but a register has only one, and it cannot reappear without a write.
     for (calls, status) in [
         (&[("read", 5), ("write", 6), ("write", 5), ("read", 5)][..], 0),
         (&[("read", 5), ("read", 8)], 1),

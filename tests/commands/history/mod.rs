@@ -1,4 +1,4 @@
-//! `history`: reading the histories that other tools have recorded.
+//! Tests for `history`, which checks histories recorded by other tools.
 
 mod encodings;
 mod failed_operations;

@@ -1,4 +1,4 @@
-//! What `import` advises.
+//! Tests that the options, files and commands suggested by `import` work.
 
 use std::collections::BTreeMap;
 
@@ -19,8 +19,8 @@ fn what_is_named_beside_an_assumption_replaces_it() {
     let folder = cluster_files();
     let limit = "--set cluster.coordination.admission.timeout=12s";
     let assumptions = |arguments: &str| {
-        let said = folder.exits(&format!("import --force {arguments}"), 0, &[]);
-        between(&said, "Assumed, and", "scenario in").to_string()
+        let output = folder.exits(&format!("import --force {arguments}"), 0, &[]);
+        between(&output, "Assumed, and", "scenario in").to_string()
     };
     let mut by_file = BTreeMap::new();
     for (file, advice, remedy) in [
@@ -58,8 +58,8 @@ fn the_closing_run_takes_steps_for_nodes_that_are_down_or_joining() {
     let screen = folder.screen(&format!("import status.txt --rate 50/s {SHORT}"), 0);
     assert_line(&screen, &["n3:", "`crash`"]);
     assert_line(&screen, &["n6:", "`join`"]);
-    let said = one_line(&screen);
-    let run = between(&said, "run it: dynamo-sim ", "\n");
+    let output = one_line(&screen);
+    let run = between(&output, "run it: dynamo-sim ", "\n");
     folder.ok(run);
     for step in [r#""crash":"n3""#, r#""join":"n6""#] {
         folder.ok(&format!(r#"{run} --force --set script=[{{"at":"0s",{step}}}]"#));
@@ -70,6 +70,6 @@ fn the_closing_run_takes_steps_for_nodes_that_are_down_or_joining() {
 #[ignore = "slow"]
 fn the_closing_fit_takes_the_imported_files() {
     let folder = cluster_files();
-    let said = folder.exits(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
-    folder.ok(&format!("{} --budget 1", between(&said, "measured requests: dynamo-sim ", "\n")));
+    let output = folder.exits(&format!("import old.yaml proxyhistograms.txt --rate 9000/s {SHORT}"), 0, &[]);
+    folder.ok(&format!("{} --budget 1", between(&output, "measured requests: dynamo-sim ", "\n")));
 }

@@ -1,4 +1,4 @@
-//! The settings of `cassandra.yaml`.
+//! Tests `import` of the settings in `cassandra.yaml`.
 
 use serde_json::json;
 

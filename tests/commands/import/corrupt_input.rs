@@ -1,17 +1,18 @@
-//! In every input format, a corrupted or prefixed line is read, listed as ignored, or refused with its line number.
+//! Tests that every input format either parses a corrupted or prefixed line, lists it as ignored, or rejects it with
+//! its line number.
 
 use dynamo_sim::{InputFile, Measurements};
 
 use super::{PROXY, RING, SCHEMA, STATUS, TABLE, YAML, try_import};
 
-/// The model and what is listed as left out, or the error.
+/// The parsed model and the items listed as ignored, or the error.
 type Reading = Result<(String, Vec<String>), String>;
 
 type Reader = fn(&str) -> Reading;
 
 fn imported(text: &str) -> Reading {
     let import = try_import(&[text], |_| ())?;
-    Ok((import.scenario_json().into(), import.not_simulated().iter().map(|own| format!("{own:?}")).collect()))
+    Ok((import.scenario_json().into(), import.not_simulated().iter().map(|finding| format!("{finding:?}")).collect()))
 }
 
 fn measured(text: &str) -> Reading {
@@ -37,37 +38,44 @@ const SAMPLES: [(&str, Reader); 12] = [
     (include_str!("../../data/import/percentiles-across.csv"), measured),
 ];
 
-/// Versions of a line, each with whether it still says the same.
+/// Returns corrupted variants of `line`, each with whether its meaning is unchanged.
 fn damaged(line: &str) -> Vec<(String, bool)> {
-    let signs: Vec<(usize, char)> = line.char_indices().filter(|(_, sign)| !sign.is_whitespace()).collect();
-    let garbled = (0..4).filter_map(|third| signs.get(third * signs.len().saturating_sub(1) / 3));
-    let garbled = garbled.map(|(at, sign)| (format!("{}x{}", &line[..*at], &line[at + sign.len_utf8()..]), false));
+    let chars: Vec<(usize, char)> = line.char_indices().filter(|(_, character)| !character.is_whitespace()).collect();
+    let garbled = (0..4).filter_map(|third| chars.get(third * chars.len().saturating_sub(1) / 3));
+    let garbled = garbled
+        .map(|(offset, character)| (format!("{}x{}", &line[..*offset], &line[offset + character.len_utf8()..]), false));
     let decorated = [format!("{line}  <-- see here"), format!("=> {line}"), format!("**{line}**")];
-    garbled.chain(decorated.map(|own| (own, true))).collect()
+    garbled.chain(decorated.map(|variant| (variant, true))).collect()
 }
 
-/// Checks every so many lines of all samples.
+/// Corrupts every `stride`-th line of each sample, and asserts that none is silently dropped or misread.
 fn assert_accounted_for(stride: usize) {
     let mut wrong = Vec::new();
     for (sample, read) in SAMPLES {
         let (lines, (clean, usual)) = (sample.lines().collect::<Vec<_>>(), read(sample).unwrap());
-        for (at, line) in lines.iter().enumerate().skip(stride / 2).step_by(stride).filter(|(_, line)| !line.is_empty())
+        for (index, line) in
+            lines.iter().enumerate().skip(stride / 2).step_by(stride).filter(|(_, line)| !line.is_empty())
         {
-            let with = |own: &str| read(&[&lines[..at], &[own], &lines[at + 1..]].concat().join("\n"));
-            let dropped = with("");
-            for (own, says_the_same) in damaged(line) {
-                let fault = match with(&own) {
+            let read_with =
+                |replacement: &str| read(&[&lines[..index], &[replacement], &lines[index + 1..]].concat().join("\n"));
+            let dropped = read_with("");
+            for (variant, keeps_meaning) in damaged(line) {
+                let fault = match read_with(&variant) {
                     Err(error) if error.strip_prefix("f:").is_some_and(|rest| rest.starts_with(char::is_numeric)) => {
                         continue;
                     }
                     Err(error) if error.starts_with("f:") && dropped.is_err() => continue,
                     Err(error) => format!("no line in {error:?}"),
-                    Ok((model, listed)) if model == clean || listed.iter().any(|own| !usual.contains(own)) => continue,
-                    Ok((model, _)) if dropped.as_ref().is_ok_and(|own| own.0 == model) => "dropped in silence".into(),
-                    Ok(_) if says_the_same => "misread".into(),
+                    Ok((model, listed)) if model == clean || listed.iter().any(|note| !usual.contains(note)) => {
+                        continue;
+                    }
+                    Ok((model, _)) if dropped.as_ref().is_ok_and(|parsed| parsed.0 == model) => {
+                        "dropped in silence".into()
+                    }
+                    Ok(_) if keeps_meaning => "misread".into(),
                     Ok(_) => continue,
                 };
-                wrong.push(format!("{own:?}: {fault}"));
+                wrong.push(format!("{variant:?}: {fault}"));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! CQL statements that define keyspaces.
+//! Tests `import` of CQL statements that define keyspaces.
 
 use serde_json::json;
 
@@ -19,8 +19,8 @@ fn cql_statements_give_the_replication_that_they_do_in_cassandra() {
 fn a_replication_rack_list_is_reported_as_not_simulated_unless_it_has_all_racks() {
     let listed = |schema: &str| {
         let import = import(&[&fixture("status-two-centres.txt"), schema]);
-        let own = import.not_simulated().iter().filter(|finding| finding.subject == "list of racks");
-        own.map(|finding| finding.text.split(';').next().unwrap().to_string()).collect::<Vec<_>>()
+        let findings = import.not_simulated().iter().filter(|finding| finding.subject == "list of racks");
+        findings.map(|finding| finding.text.split(';').next().unwrap().to_string()).collect::<Vec<_>>()
     };
     let schema = fixture("rack-list.cql");
     assert_eq!(listed(&schema), ["the copies of dc1 are only in r1, r2", "the copies of dc2 are only in r3"]);

@@ -1,4 +1,4 @@
-//! Kubernetes manifests of the operators of Cassandra and ScyllaDB.
+//! Tests `import` of Kubernetes manifests for the Cassandra and ScyllaDB operators.
 
 use serde_json::json;
 
@@ -7,8 +7,11 @@ use super::{cluster, fixture, import, racks, text_of, tree, try_import};
 #[test]
 fn a_kubernetes_manifest_gives_the_nodes_racks_and_store_settings() {
     let k8ssandra = fixture("k8ssandra-two-documents.yaml");
-    let own = cluster(&[&k8ssandra]);
-    assert_eq!([&own["storage"]["workers"], &own["coordination"]["timeout"]["get"]], [&json!(2), &json!("800ms")]);
+    let imported = cluster(&[&k8ssandra]);
+    assert_eq!(
+        [&imported["storage"]["workers"], &imported["coordination"]["timeout"]["get"]],
+        [&json!(2), &json!("800ms")]
+    );
     assert_eq!(racks(&k8ssandra), [["east-default"; 6], ["west-default"; 6]].concat().join(" "));
 
     let store = |release: &str| {
@@ -19,8 +22,8 @@ fn a_kubernetes_manifest_gives_the_nodes_racks_and_store_settings() {
     assert_eq!([store("4.1.5"), store("5.0.2")], ["cassandra-4.1", "cassandra-5.0"]);
 
     let scylla = include_str!("../../data/import/files/scylla-operator.yaml");
-    let own = tree(&import(&[scylla]));
-    assert_eq!([&own["store"], &own["cluster"]["coordination"]["timeout"]["get"]], ["scylladb-6", "700ms"]);
+    let imported = tree(&import(&[scylla]));
+    assert_eq!([&imported["store"], &imported["cluster"]["coordination"]["timeout"]["get"]], ["scylladb-6", "700ms"]);
     assert_eq!(racks(scylla), "a a b b c");
     assert_eq!(racks("datacenter: north\nracks:\n- name: a\n  members: 3\n"), "a a a");
     let error = try_import(&[&scylla.replace("ScyllaCluster", "ScyllaDBCluster")], |_| ()).unwrap_err();
@@ -34,9 +37,9 @@ fn only_k8ssandra_gives_a_data_centre_more_than_one_token() {
     assert_eq!(cluster(&[&bare])["ring"], json!({ "random_tokens": { "per_node": 1 } }));
     assert_eq!(tokens(&[&format!("{bare}  config:\n    cassandra-yaml:\n      num_tokens: 8\n")]), "8 for each node");
     assert_eq!(tokens(&[&bare, "num_tokens: 4"]), "4 for each node");
-    let of_operator =
+    let k8ssandra_manifest =
         "kind: K8ssandraCluster\nspec:\n  cassandra:\n    datacenters:\n    - { metadata: { name: a }, size: 3 }\n";
-    assert_eq!(text_of(import(&[of_operator]).assumed(), "tokens"), "16 for each node");
+    assert_eq!(text_of(import(&[k8ssandra_manifest]).assumed(), "tokens"), "16 for each node");
 }
 
 #[test]
@@ -44,8 +47,8 @@ fn the_arguments_of_scylladb_are_settings() {
     let manifest = fixture("scylla-args.yaml");
     let spaced = manifest.replace("=false", " 0 --smp 2").replace("=500", " '500'");
     for text in [&manifest, &spaced] {
-        let own = cluster(&[text]);
-        assert_eq!([&own["hints"], &own["coordination"]["timeout"]["get"]], ["off", "500ms"]);
+        let imported = cluster(&[text]);
+        assert_eq!([&imported["hints"], &imported["coordination"]["timeout"]["get"]], ["off", "500ms"]);
     }
     assert!(text_of(import(&[&spaced]).not_simulated(), "scyllaArgs").starts_with("only"));
 }

@@ -1,4 +1,6 @@
-//! `import`: scenarios from the files of a cluster. The samples in `tests/data/import` were written for these tests.
+//! Tests for `import`, which builds a scenario from a cluster's files.
+//!
+//! The samples in `tests/data/import` were written for these tests.
 
 mod advice;
 mod cassandra_yaml;
@@ -23,10 +25,10 @@ const TABLE: &str = include_str!("../../data/import/files/tablehistograms.txt");
 const PROXY: &str = include_str!("../../data/import/files/proxyhistograms.txt");
 const ALL: [&str; 5] = [YAML, SCHEMA, STATUS, TABLE, PROXY];
 
-fn try_import(texts: &[&str], choose: impl FnOnce(&mut ImportOptions)) -> Result<Import, String> {
+fn try_import(texts: &[&str], configure: impl FnOnce(&mut ImportOptions)) -> Result<Import, String> {
     let files: Vec<InputFile> = texts.iter().map(|text| InputFile::from_text("f", text)).collect();
     let mut options = ImportOptions::default();
-    choose(&mut options);
+    configure(&mut options);
     Import::new(&files, &options).map_err(|error| error.to_string())
 }
 
@@ -54,7 +56,7 @@ fn fixture(name: &str) -> String {
     read(root().join("tests/data/import").join(name))
 }
 
-/// The rack of each node.
+/// Returns the rack of each imported node, separated by spaces.
 fn racks(text: &str) -> String {
     let nodes = cluster(&[text])["nodes"].take();
     nodes.as_array().unwrap().iter().map(|node| node["rack"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
@@ -83,7 +85,7 @@ fn an_imported_scenario_has_the_values_of_the_input_files_and_omits_store_defaul
     let node = |name: &str, region: &str, rack: &str| json!({ "name": name, "region": region, "rack": format!("{region}-{rack}") });
     let expected = json!({
         "regions": ["East", "west"],
-        // Each member holds a copy. East counts three times the mean of 1.2 GiB and 980.55 MiB, west 2.4 GiB.
+        // Each member holds a replica. East counts as three times the mean of 1.2 GiB and 980.55 MiB, west as 2.4 GiB.
         "data": "1.21GB",
         "nodes": [
             node("n1", "East", "1a"), node("n2", "East", "1b"), node("n3", "East", "1c"), node("n4", "west", "1a"),
@@ -122,7 +124,8 @@ fn the_import_report_names_source_lines_options_and_what_is_not_simulated() {
 #[ignore = "slow"]
 fn every_subset_of_the_files_makes_a_scenario_that_runs() {
     for subset in 1..1 << ALL.len() {
-        let texts: Vec<&str> = (0..ALL.len()).filter(|at| subset >> at & 1 == 1).map(|at| ALL[at]).collect();
+        let texts: Vec<&str> =
+            (0..ALL.len()).filter(|index| subset >> index & 1 == 1).map(|index| ALL[index]).collect();
         let short = [("warmup", "0s"), ("duration", "100ms"), ("clients.app.keys.uniform.count", "20")];
         let run =
             import(&texts).scenario().overrides(short.map(|(path, value)| (path.into(), value.into()))).run().unwrap();
@@ -210,7 +213,7 @@ fn the_file_of_scylladb_is_compared_with_its_own_defaults() {
 
 #[test]
 fn the_tokens_of_a_ring_give_its_printed_shares() {
-    // Rack a holds one copy: n1 the eighth before its first token and the quarter before its second.
+    // Rack a holds one replica: n1 owns the eighth before its first token and the quarter before its second.
     let whole = import(&[RING]);
     assert_eq!(text_of(whole.taken(), "shares"), "n1 37.50%, n2 62.50%, n3 100.00%, as printed");
     assert_eq!(tree(&whole)["cluster"]["ring"]["tokens"]["n1"], json!([i64::MIN, 0]));
@@ -281,9 +284,9 @@ fn damaged_and_contradicting_files_are_refused_with_their_line() {
         (&[&TABLE.replace("  2299                24", "")], &["f:6:", "95%", "5 numbers"]),
         (&[&TABLE.replace("535.00", "5.00")], &["f:6: Read Latency:", "less than"]),
     ];
-    for (texts, says) in cases {
+    for (texts, expected) in cases {
         let error = try_import(texts, |_| ()).unwrap_err();
-        assert_has_all(&error, says);
+        assert_has_all(&error, expected);
         assert!(!error.contains("hunter2") && !error.contains("198.51"), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! The output of `nodetool`.
+//! Tests `import` of `nodetool` output.
 
 use dynamo_sim::ring::{Layout, shares_any};
 use serde_json::{Value as Json, json};
@@ -33,10 +33,10 @@ fn the_partition_size_is_not_taken_as_the_write_size() {
 #[test]
 fn nodetool_load_gives_the_data_size_and_tokens_match_the_printed_ownership() {
     let shares = [49.1, 50.9, 55.0, 45.0, 50.0, 50.0];
-    let row = |(at, share): (usize, &f64)| format!("UN 192.0.2.{at} 500 GiB 16 {share:.1}% id r{}\n", at / 2);
+    let row = |(index, share): (usize, &f64)| format!("UN 192.0.2.{index} 500 GiB 16 {share:.1}% id r{}\n", index / 2);
     let rows: String = shares.iter().enumerate().map(row).collect();
     let import = import(&[&format!("Datacenter: a\n-- Address Load Tokens Owns (effective) Host ID Rack\n{rows}")]);
-    // Three copies of 1000 GiB.
+    // Three replicas of 1000 GiB.
     assert_eq!(tree(&import)["cluster"]["data"], "1070GB");
     let twice =
         import.scenario().set("failures", r#"{ "machine": { "afr": 0.1, "back_after": "1h" }, "data": "1TB" }"#);
@@ -45,10 +45,11 @@ fn nodetool_load_gives_the_data_size_and_tokens_match_the_printed_ownership() {
     assert_has_all(&problems[0].message, &["`cluster.data`"]);
     let ring = config(import.scenario_json(), &[], 7).ring;
     let layout = Layout::new(ring.clone()).with_copies_per_region(&[3]);
-    let own = shares_any(&layout, &layout.initial_ring(&ring.initial_members), 3);
+    let actual = shares_any(&layout, &layout.initial_ring(&ring.initial_members), 3);
     assert!(
-        layout.segments() == 96 && own.iter().zip(shares).all(|(own, share)| (100.0 * own - share).abs() < 0.05),
-        "{own:?}"
+        layout.segments() == 96
+            && actual.iter().zip(shares).all(|(actual, share)| (100.0 * actual - share).abs() < 0.05),
+        "{actual:?}"
     );
 }
 
@@ -62,7 +63,7 @@ fn log_prefixes_before_nodetool_output_are_ignored() {
     for prefix in [unknown, "db1:", "[pod/db-0/cassandra]", "2025-01-01T10:00:00+01:00 stdout F"] {
         assert_eq!(cluster(&[&prefixed(prefix, &clean)]), cluster(&[&clean]), "{prefix}");
     }
-    // What is not found behind a prefix is an error, or is listed.
+    // Prefixed text that cannot be parsed is either an error or listed in the report.
     let error = try_import(&[&clean, &prefixed(unknown, clean.lines().last().unwrap())], |_| ()).unwrap_err();
     assert!(error.contains("without its header"), "{error}");
     let header_line = (clean.lines().count() + 2).to_string();
@@ -74,9 +75,9 @@ fn log_prefixes_before_nodetool_output_are_ignored() {
 fn status_and_ring_give_a_machine_the_same_name() {
     let status = |rows: &[(&str, &str)]| {
         let table = |(name, address): &(&str, &str)| format!("UN {address} 1 GiB 1 ? id {name}\n");
-        let of = |name: &str| String::from_iter(rows.iter().filter(|row| row.0 == name).map(table));
+        let region_rows = |name: &str| String::from_iter(rows.iter().filter(|row| row.0 == name).map(table));
         let header = "-- Address Load Tokens Owns Host ID Rack";
-        format!("Datacenter: a\n{header}\n{}Datacenter: b\n{header}\n{}", of("a"), of("b"))
+        format!("Datacenter: a\n{header}\n{}Datacenter: b\n{header}\n{}", region_rows("a"), region_rows("b"))
     };
     let machines = [("b", "192.0.2.2"), ("a", "192.0.2.10"), ("b", "192.0.2.1"), ("a", "192.0.2.9")];
     let row = |(token, (name, address)): (usize, &(&str, &str))| {
@@ -84,23 +85,23 @@ fn status_and_ring_give_a_machine_the_same_name() {
     };
     let rows = String::from_iter(machines.iter().enumerate().map(row));
     let ring = format!("Address DC Rack Status State Load Owns Token\n{rows}");
-    let [of_status, of_ring] = [status(&machines), ring].map(|text| tree(&import(&[&text])));
+    let [from_status, from_ring] = [status(&machines), ring].map(|text| tree(&import(&[&text])));
     let addresses = json!({ "n1": "192.0.2.9", "n2": "192.0.2.10", "n3": "192.0.2.1", "n4": "192.0.2.2" });
-    assert_eq!([&of_status["addresses"], &of_ring["addresses"]], [&addresses; 2]);
-    assert_eq!(of_status["cluster"]["nodes"], of_ring["cluster"]["nodes"]);
-    assert_eq!(of_ring["cluster"]["ring"]["tokens"], json!({ "n1": [3], "n2": [1], "n3": [2], "n4": [0] }));
+    assert_eq!([&from_status["addresses"], &from_ring["addresses"]], [&addresses; 2]);
+    assert_eq!(from_status["cluster"]["nodes"], from_ring["cluster"]["nodes"]);
+    assert_eq!(from_ring["cluster"]["ring"]["tokens"], json!({ "n1": [3], "n2": [1], "n3": [2], "n4": [0] }));
 }
 
 #[test]
 fn local_levels_warn_if_replication_ignores_data_centres() {
     let schema = "CREATE KEYSPACE app WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};";
-    let place = crate::common::folder(&[("status.txt", super::STATUS), ("schema.cql", schema)]);
+    let dir = crate::common::folder(&[("status.txt", super::STATUS), ("schema.cql", schema)]);
     let command = "import status.txt schema.cql --force";
     // West has two members, which may hold two of the three replicas.
-    place.exits(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
-    place.exits(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
+    dir.exits(&format!("{command} --level local_quorum"), 0, &["Warnings", "2 replicas in East", "1 of 3"]);
+    dir.exits(&format!("{command} --write-level local_one"), 0, &["1 replica in west", "0 of 3"]);
 
     for options in ["--level quorum", "--level local_quorum --copies 2"] {
-        assert!(!place.exits(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
+        assert!(!dir.exits(&format!("{command} {options}"), 0, &[]).contains("Warnings"), "{options}");
     }
 }

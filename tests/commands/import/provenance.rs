@@ -1,4 +1,4 @@
-//! What an imported scenario records about its own values.
+//! Tests that an imported scenario records which values were measured and which were assumed.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! Files of real clusters. They are other people's and not part of the project:
+//! Tests `import` on files from real clusters. They belong to third parties and are not in the repository. Run with
 //! `STORE_FILES_DIR=… cargo test --test suite import::published -- --ignored`.
 
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ fn path(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// Imports a file, and asserts some of what was taken and that the scenario runs.
+/// Imports a file, and asserts that the report has the `taken` entries and that the scenario runs.
 #[track_caller]
 fn import(name: &str, taken: &[(&str, &str)]) -> Import {
     let import = Import::load([path(name)]).unwrap();
@@ -126,7 +126,9 @@ fn tablehistograms_give_storage_times_in_either_order_of_columns() {
         assert!(text_of(import.not_simulated(), "partition size").starts_with(size));
         let storage = &tree(&import)["cluster"]["storage"];
         let measured = |access: &str| {
-            [0, 1, 2, 3, 4, 5, 9].map(|at| storage[access]["quantiles"]["points"][at][1].as_str().unwrap()).join(" ")
+            [0, 1, 2, 3, 4, 5, 9]
+                .map(|index| storage[access]["quantiles"]["points"][index][1].as_str().unwrap())
+                .join(" ")
         };
         assert_eq!([measured("read"), measured("write")], [read, write]);
     }
@@ -146,7 +148,11 @@ fn proxyhistograms_are_compared_and_never_taken_as_storage_times() {
         assert_eq!(import.unknown_delays(), ["network", "storage"]);
         let fit = import.scenario().fit(&Measurements::load(path(name)).unwrap(), &[]).unwrap();
         let micros = |series: &dynamo_sim::ComparedSeries| {
-            series.quantiles.iter().map(|own| (own.bucket_ms.unwrap().1 * 1e5).round() / 100.0).collect::<Vec<_>>()
+            series
+                .quantiles
+                .iter()
+                .map(|quantile| (quantile.bucket_ms.unwrap().1 * 1e5).round() / 100.0)
+                .collect::<Vec<_>>()
         };
         assert_eq!(fit.series().iter().map(micros).collect::<Vec<_>>(), expected);
     }

@@ -1,4 +1,4 @@
-//! Workload files of YCSB.
+//! Tests `import` of YCSB workload files.
 
 use super::*;
 
@@ -104,13 +104,16 @@ fn consistency_levels_default_to_those_of_the_ycsb_bindings() {
 fn a_workload_combines_with_cluster_files_and_options_override_it() {
     let session = format!("$ cat workload\n{HEAD}$ cat cassandra.yaml\n{YAML}");
     assert_eq!(cluster(&[&session, SCHEMA, STATUS]), cluster(&[HEAD, YAML, SCHEMA, STATUS]));
-    let own = "recordcount=70\ntarget=5\ncassandra.readconsistencylevel=ALL\ncassandra.password=secret\n";
-    let import = try_import(&[STATUS, HEAD, own], |options| options.rate = Some("20/s".into())).unwrap();
+    let properties = "recordcount=70\ntarget=5\ncassandra.readconsistencylevel=ALL\ncassandra.password=secret\n";
+    let import = try_import(&[STATUS, HEAD, properties], |options| options.rate = Some("20/s".into())).unwrap();
     let tree = tree(&import);
     assert_eq!(tree["clients"][0]["arrival"]["open"]["rate"], "20/s");
     assert_eq!(tree["clients"][0]["keys"]["uniform"]["count"], 70);
     assert_eq!(tree["cluster"]["replication"]["r"], "all");
-    assert!(tree["origins"]["clients.app.keys"].is_null() && import.assumed().iter().all(|one| one.subject != "keys"));
+    assert!(
+        tree["origins"]["clients.app.keys"].is_null()
+            && import.assumed().iter().all(|finding| finding.subject != "keys")
+    );
     assert_eq!(text_of(import.not_simulated(), "unused properties"), "target, cassandra.password");
     assert_eq!(text_of(import.not_simulated(), "set again later"), "recordcount");
     assert!(!format!("{import:?}").contains("secret"));

@@ -1,4 +1,4 @@
-//! All tests from outside but those of planted bugs, as one program: it is built once and keeps all processors busy.
+//! All integration tests except the mutant tests, in one binary so that it is built once and keeps all cores busy.
 //!
 //! `cargo test drill::` runs the tests of one module.
 

@@ -1,4 +1,4 @@
-//! Advice works: whoever does what a message says is rid of the complaint, and meets no new error or harm.
+//! Helpers for testing advice: following a message's suggestion must remove the message and cause no new error or harm.
 
 use crate::common::{Folder, Invocation, folder};
 
@@ -14,7 +14,7 @@ pub fn project() -> Folder {
     folder(&[("x.json", SCENARIO)])
 }
 
-/// Runs a command beside the scenario. Blanks separate the overrides.
+/// Runs `command` in a folder that contains `SCENARIO`. `overrides` is whitespace-separated.
 pub fn invoke(command: &str, overrides: &str) -> Invocation {
     Invocation::of(command, SCENARIO, &overrides.split_whitespace().collect::<Vec<_>>())
 }
@@ -23,21 +23,21 @@ pub fn run(overrides: &str) -> Invocation {
     invoke("run x.json --out out", overrides)
 }
 
-/// The text from the first `start` to the next `end`, or to its own end.
+/// Returns the text between the first `start` and the next `end`, or the rest of the text if no `end` follows.
 #[track_caller]
 pub fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     let Some((_, rest)) = text.split_once(start) else { panic!("no {start:?} in: {text}") };
     rest.split(end).next().unwrap()
 }
 
-/// Asserts that the second run lacks the complaint of the first, and does no more harm.
+/// Asserts that `before` prints `complaint`, and that `after` passes without printing it and shows no more harm.
 #[track_caller]
 pub fn assert_cured(complaint: &str, before: &Invocation, after: &Invocation) {
     before.must_say(complaint);
     after.must_pass().must_not_say(complaint);
     assert!(after.metric("ops.success") >= before.metric("ops.success"), "{}", after.screen);
     for harm in ["stale.reads", "lost.writes"] {
-        // A run without writes has no count of lost ones.
+        // `lost.writes` is absent from a run without writes.
         let count = |run: &Invocation| run.summary()["metrics"][harm].as_f64().unwrap_or(0.0);
         assert!(count(after) <= count(before), "{harm}: {}", after.screen);
     }

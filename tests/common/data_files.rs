@@ -19,14 +19,14 @@ pub fn fixture_file(name: &str) -> Vec<u8> {
     std::fs::read(root().join("tests/data/input").join(name)).expect("the file is there")
 }
 
-/// A scenario with its data file, or its errors.
+/// Loads `scenario` with `data` as its data file. Errors are returned as text.
 pub fn with_data(scenario: &str, data: impl Into<Vec<u8>>) -> Result<Loaded, String> {
     let mut source = Memory::new("x.json", scenario);
     source.files.insert("data".into(), data.into());
     load(&source, &[]).map_err(|errors| errors.to_string())
 }
 
-/// All that a run is made from, as a text that can be compared.
+/// Returns the `Debug` output of the run configuration, so that two configurations can be compared.
 #[track_caller]
 pub fn run_of(scenario: &str, data: impl Into<Vec<u8>>) -> String {
     let config = config_of(&with_data(scenario, data).unwrap_or_else(|errors| panic!("{errors}")), 0, 1);

@@ -1,4 +1,4 @@
-//! Runs a scenario of `tests/data`, and keeps its screen, its details and its summary.
+//! Runs a scenario from `tests/data` and captures its output, details and summary.
 
 use dynamo_sim::Results;
 use serde_json::Value as Json;
@@ -6,12 +6,12 @@ use serde_json::Value as Json;
 use super::program::without_overrides;
 use super::{assert_one_with_terms, folder, one_line, printed, root, status, summary_notices};
 
-/// A run of the program.
+/// The result of one `run` command.
 pub struct FileRun {
     pub status: i32,
-    /// What it printed, with single blanks between words.
+    /// Standard output and standard error, with whitespace collapsed.
     pub screen: String,
-    /// What `--details` prints, likewise.
+    /// The output of `--details`, with whitespace collapsed.
     pub details: String,
     pub summary: Json,
 }
@@ -21,20 +21,20 @@ impl FileRun {
         self.summary["metrics"][column].as_f64().unwrap_or_else(|| panic!("no {column}: {}", self.screen))
     }
 
-    /// Whether the screen or the details have these words.
-    pub fn says(&self, words: &str) -> bool {
-        self.screen.contains(words) || self.details.contains(words)
+    /// Returns whether the output or the details contain `expected`.
+    pub fn says(&self, expected: &str) -> bool {
+        self.screen.contains(expected) || self.details.contains(expected)
     }
 
     #[track_caller]
-    pub fn must_say(&self, words: &str) -> &FileRun {
-        assert!(self.screen.contains(words), "no {words:?} in: {}", self.screen);
+    pub fn must_say(&self, expected: &str) -> &FileRun {
+        assert!(self.screen.contains(expected), "no {expected:?} in: {}", self.screen);
         self
     }
 
     #[track_caller]
-    pub fn must_say_in_detail(&self, words: &str) -> &FileRun {
-        assert!(self.details.contains(words), "no {words:?} in: {}", self.details);
+    pub fn must_say_in_detail(&self, expected: &str) -> &FileRun {
+        assert!(self.details.contains(expected), "no {expected:?} in: {}", self.details);
         self
     }
 
@@ -51,7 +51,7 @@ impl FileRun {
     }
 }
 
-/// Runs a file of `tests/data`, named as in `membership/four-to-five`, with these overrides.
+/// Runs `tests/data/{name}.json` with the overrides in `set`. An example name is `membership/four-to-five`.
 pub fn run_file(name: &str, set: &[&str]) -> FileRun {
     let folder = folder(&[]);
     let mut command = folder.command("run --out out");

@@ -1,4 +1,4 @@
-//! Files of the checkout, temporary folders, and expected outputs.
+//! Helpers for repository files, temporary folders and golden files.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,18 +6,18 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-/// The rows of a CSV file, each with its cells by column.
+/// The rows of a CSV file, each a map from column name to cell.
 pub type Table = Vec<BTreeMap<String, String>>;
 
 /// The contents of files by name.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
-/// The checkout.
+/// Returns the repository root.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Reads a file. Here and below, a relative path starts at the checkout.
+/// Reads a file. Like the other readers in this module, resolves relative paths against the repository root.
 #[track_caller]
 pub fn read(path: impl AsRef<Path>) -> String {
     let path = root().join(path);
@@ -36,7 +36,7 @@ pub fn read_table(path: impl AsRef<Path>) -> Table {
     reader.deserialize().map(|row| row.expect("a row as long as the header")).collect()
 }
 
-/// The entries of a directory, sorted.
+/// Returns the entries of a directory, sorted.
 #[expect(clippy::disallowed_methods, reason = "they are sorted here")]
 pub fn entries(directory: impl AsRef<Path>) -> Vec<PathBuf> {
     let directory = root().join(directory);
@@ -46,31 +46,31 @@ pub fn entries(directory: impl AsRef<Path>) -> Vec<PathBuf> {
     paths
 }
 
-/// The JSON files of a directory.
+/// Returns the JSON files directly in a directory.
 pub fn json_files(directory: impl AsRef<Path>) -> Vec<PathBuf> {
     entries(directory).into_iter().filter(|path| path.extension().is_some_and(|end| end == "json")).collect()
 }
 
-/// The JSON files of a directory and of all directories below it.
+/// Returns the JSON files in a directory, recursively.
 pub fn json_files_below(directory: impl AsRef<Path>) -> Vec<PathBuf> {
     let below = entries(&directory).into_iter().filter(|path| path.is_dir()).flat_map(json_files_below);
     json_files(directory).into_iter().chain(below).collect()
 }
 
-/// The Rust files of a directory and of all directories below it.
+/// Returns the Rust files in a directory, recursively.
 pub fn rust_files_below(directory: impl AsRef<Path>) -> Vec<PathBuf> {
     let below = |path: PathBuf| if path.is_dir() { rust_files_below(path) } else { vec![path] };
     let files = entries(directory).into_iter().flat_map(below);
     files.filter(|path| path.extension().is_some_and(|end| end == "rs")).collect()
 }
 
-/// Compares a text with a committed file, or rewrites the file if `UPDATE_GOLDEN` is set.
+/// Compares `actual` with a golden file, or rewrites the file if `UPDATE_GOLDEN` is set.
 #[track_caller]
-pub fn assert_golden(path: &str, now: &str, renewed_by: &str) {
+pub fn assert_golden(path: &str, actual: &str, update_command: &str) {
     if is_renewing() {
-        write(&root().join(path), now);
+        write(&root().join(path), actual);
     }
-    assert_eq!(read(path), now, "{path} differs; if it should, renew it: {renewed_by}");
+    assert_eq!(read(path), actual, "{path} differs; if it should, renew it: {update_command}");
 }
 
 pub fn is_renewing() -> bool {
@@ -78,20 +78,20 @@ pub fn is_renewing() -> bool {
 }
 
 #[track_caller]
-pub fn assert_same_files(one: &Files, other: &Files) {
-    assert_eq!(one.keys().collect::<Vec<_>>(), other.keys().collect::<Vec<_>>());
-    for (name, bytes) in one {
-        assert!(bytes == &other[name], "{name} differs");
+pub fn assert_same_files(left: &Files, right: &Files) {
+    assert_eq!(left.keys().collect::<Vec<_>>(), right.keys().collect::<Vec<_>>());
+    for (name, bytes) in left {
+        assert!(bytes == &right[name], "{name} differs");
     }
 }
 
-/// Writes a file and creates the directories above it.
+/// Writes a file, creating its parent directories.
 pub fn write(path: &Path, bytes: impl AsRef<[u8]>) {
     fs::create_dir_all(path.parent().expect("a file is in a directory")).expect("it can be created");
     fs::write(path, bytes).expect("it can be written");
 }
 
-/// Edits the manifest of results and seals it again, as anybody can.
+/// Edits the manifest in a results directory and recomputes its checksum, which needs no secret.
 pub fn reseal(results: &Path, edit: impl FnOnce(&mut Json)) {
     let mut manifest = read_json(results.join("manifest.json"));
     manifest.as_object_mut().expect("an object").shift_remove("xxh3");
@@ -99,7 +99,7 @@ pub fn reseal(results: &Path, edit: impl FnOnce(&mut Json)) {
     write(&results.join("manifest.json"), dynamo_sim::results::run_dir::sealed(&manifest));
 }
 
-/// Replaces a file of results, and its hash in their manifest.
+/// Replaces a result file and updates its hash in the manifest.
 pub fn forge(results: &Path, name: &str, text: &str) {
     write(&results.join(name), text);
     let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
@@ -118,21 +118,21 @@ pub fn copy(from: &Path, to: &Path) {
 /// A temporary directory that is removed when it is dropped.
 pub struct Folder(tempfile::TempDir);
 
-/// A temporary directory with these files, given as name and content.
+/// Creates a temporary directory containing `files`, given as `(name, content)` pairs.
 pub fn folder(files: &[(&str, &str)]) -> Folder {
     let folder = Folder(tempfile::tempdir().expect("a temporary directory"));
     files.iter().for_each(|(name, content)| folder.write(name, content));
     folder
 }
 
-/// A temporary directory with the files of these folders of `tests/data`.
+/// Creates a temporary directory with the contents of the given subdirectories of `tests/data`.
 pub fn copy_of(subjects: &[&str]) -> Folder {
     let folder = folder(&[]);
     subjects.iter().for_each(|subject| copy(&root().join("tests/data").join(subject), folder.path()));
     folder
 }
 
-/// A temporary directory that has a scenario of `tests/data`, named as in `check/lww`, as `s.json`.
+/// Creates a temporary directory containing `tests/data/{name}.json` as `s.json`. An example name is `check/lww`.
 pub fn folder_with_scenario(name: &str) -> Folder {
     folder(&[("s.json", &read(format!("tests/data/{name}.json")))])
 }
@@ -162,7 +162,7 @@ impl Folder {
         read_table(self.join(name))
     }
 
-    /// The files of a directory, which must have no directory in it.
+    /// Reads all files in `directory`, which must have no subdirectories.
     pub fn files(&self, directory: &str) -> Files {
         let name = |path: &Path| path.file_name().expect("it has a name").to_string_lossy().into_owned();
         let bytes = |path: &Path| fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

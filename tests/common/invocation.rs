@@ -1,4 +1,4 @@
-//! Runs any command on a scenario that is given as text. `DYNAMO_SIM` names another program to test.
+//! Runs any command on a scenario given as text. Set `DYNAMO_SIM` to test a different binary.
 
 use std::process::Command;
 
@@ -8,16 +8,16 @@ use super::{
     Folder, assert_one_with_terms, folder, one_line, printed, read, root, status, summary_notices, tested_program,
 };
 
-/// What a command has left.
+/// The exit status, output and working directory of a finished command.
 pub struct Invocation {
     pub status: i32,
-    /// What it printed, with single blanks between words.
+    /// Standard output and standard error, with whitespace collapsed.
     pub screen: String,
     pub folder: Folder,
 }
 
 impl Invocation {
-    /// Runs a command beside the scenario `x.json`, with these overrides.
+    /// Writes `scenario` to `x.json` in a temporary folder, and runs `command` there with the overrides in `set`.
     pub fn of(command: &str, scenario: &str, set: &[&str]) -> Invocation {
         let folder = folder(&[("x.json", scenario)]);
         let mut program = Command::new(tested_program());
@@ -36,20 +36,20 @@ impl Invocation {
         self.summary()["metrics"][column].as_f64().unwrap_or_else(|| panic!("no {column}: {}", self.screen))
     }
 
-    /// What `--details` prints of its results.
+    /// Returns the `--details` report of the results in `out`, with whitespace collapsed.
     pub fn details(&self) -> String {
         one_line(&self.folder.ok("report out --text --details"))
     }
 
     #[track_caller]
-    pub fn must_say(&self, words: &str) -> &Invocation {
-        assert!(self.screen.contains(words), "no {words:?} in: {}", self.screen);
+    pub fn must_say(&self, expected: &str) -> &Invocation {
+        assert!(self.screen.contains(expected), "no {expected:?} in: {}", self.screen);
         self
     }
 
     #[track_caller]
-    pub fn must_not_say(&self, words: &str) -> &Invocation {
-        assert!(!self.screen.contains(words), "{words:?} in: {}", self.screen);
+    pub fn must_not_say(&self, unexpected: &str) -> &Invocation {
+        assert!(!self.screen.contains(unexpected), "{unexpected:?} in: {}", self.screen);
         self
     }
 
@@ -66,17 +66,17 @@ impl Invocation {
     }
 }
 
-/// The text of a scenario of `tests/data`, named as in `reads/lopsided`.
+/// Reads `tests/data/{name}.json`. An example name is `reads/lopsided`.
 pub fn scenario_text(name: &str) -> String {
     read(root().join(format!("tests/data/{name}.json")))
 }
 
-/// One run of a scenario, without its sweep.
+/// Runs a scenario once, ignoring its sweep.
 pub fn run_text(scenario: &str, set: &[&str]) -> Invocation {
     Invocation::of("run x.json --out out", scenario, &[&["sweep=null"], set].concat())
 }
 
-/// Three owners of the key K, a millisecond apart, and these steps.
+/// Returns a scenario that runs `steps` on three nodes, 1 ms apart, which all own the key K.
 pub fn three_owners(steps: &str) -> String {
     r#"{ "version": 1, "settle": "1s",
       "cluster": { "nodes": ["A", "B", "C"], "versioning": "last_write_wins", "replication": { "quorum": "strict" },

@@ -9,21 +9,21 @@ use super::refused;
 /// Introduces a suggested name or value. Tests that expect no suggestion share it with tests that expect one.
 pub const DID_YOU_MEAN: &str = "did you mean";
 
-/// Whether `term` occurs in `message` other than as part of a longer word or number: `3` is not in `n3` or `3.5`.
+/// Returns whether `term` occurs in `message` as a whole word or number: `3` is not in `n3` or `3.5`.
 pub fn has_term(message: &str, term: &str) -> bool {
     message
         .match_indices(term)
         .any(|(start, _)| is_boundary(message, start) && is_boundary(message, start + term.len()))
 }
 
-/// Whether the byte offset is outside of every word and number.
+/// Returns whether the byte offset is outside every word and number.
 fn is_boundary(message: &str, offset: usize) -> bool {
     let before: Vec<char> = message[..offset].chars().rev().take(2).collect();
     let after: Vec<char> = message[offset..].chars().take(2).collect();
     !continues_token(&before, &after) && !continues_token(&after, &before)
 }
 
-/// Whether the characters on one side of an offset continue the word or number on the other. Both are nearest first.
+/// Returns whether `rest` continues the word or number in `token`. Both list characters outwards from the same offset.
 fn continues_token(token: &[char], rest: &[char]) -> bool {
     let is_word = |character: &char| character.is_alphanumeric() || *character == '_';
     match (token, rest) {
@@ -33,7 +33,7 @@ fn continues_token(token: &[char], rest: &[char]) -> bool {
     }
 }
 
-/// Whether the message [has](has_term) all terms, in any order.
+/// Returns whether the message [contains](has_term) all terms, in any order.
 pub fn has_terms(message: &str, terms: &[&str]) -> bool {
     terms.iter().all(|term| has_term(message, term))
 }
@@ -77,7 +77,7 @@ pub fn assert_only_error(errors: &str, location: &str, terms: &[&str]) {
     assert_eq!(errors.lines().count(), 1, "{errors}");
 }
 
-/// Asserts that a command was [`refused`] with exit status 2, and that its message contains all parts.
+/// Asserts that a command [failed](assert_command_refused) with exit status 2 and a message that contains all parts.
 #[track_caller]
 pub fn assert_usage_error(output: &Output, parts: &[&str]) {
     assert!(!parts.is_empty(), "nothing would be checked");
@@ -86,13 +86,13 @@ pub fn assert_usage_error(output: &Output, parts: &[&str]) {
     }
 }
 
-/// The notices in a `summary.json`.
+/// Returns the notices in a `summary.json`.
 #[track_caller]
 pub fn summary_notices(summary: &Json) -> Vec<String> {
     serde_json::from_value(summary["notices"].clone()).expect("a summary lists its notices")
 }
 
-/// The notices that a `summary.json` lists under a kind or subject, such as `gap` or `offered_load`.
+/// Returns the notices that a `summary.json` lists under a kind or subject, such as `gap` or `offered_load`.
 #[track_caller]
 pub fn summary_notices_of_kind(summary: &Json, kind: &str) -> Vec<String> {
     match &summary["notice_kinds"][kind] {

@@ -1,4 +1,4 @@
-//! What tests share: running the program, temporary folders, reading files, and building runs from scenarios.
+//! Shared test helpers for running the program, creating temporary folders, reading files and loading scenarios.
 
 pub mod advice;
 pub mod data_files;

@@ -1,4 +1,7 @@
-//! A green result has judged all that was asked, or names what it has not. `DYNAMO_SIM` names another program to test.
+//! Exit status assertions, for testing that a passing command has checked everything requested or lists what it
+//! skipped.
+//!
+//! Set `DYNAMO_SIM` to test a different binary.
 
 use std::process::{Command, Output};
 
@@ -9,15 +12,15 @@ pub fn run(folder: &Folder, arguments: &str) -> Output {
     program.args(arguments.split_whitespace()).current_dir(folder.path()).output().expect("the program starts")
 }
 
-/// Asserts the exit status, and that all of `says` is printed. Returns what was printed, in one line.
+/// Asserts the exit status and that every `expected` string is printed. Returns the output with whitespace collapsed.
 #[track_caller]
-pub fn exits(folder: &Folder, arguments: &str, code: i32, says: &[&str]) -> String {
+pub fn exits(folder: &Folder, arguments: &str, code: i32, expected: &[&str]) -> String {
     let output = run(folder, arguments);
-    let said = one_line(&printed(&output));
+    let text = one_line(&printed(&output));
     assert!(
-        status(&output) == code && says.iter().all(|it| said.contains(it)),
-        "{arguments}: {}: {said}",
+        status(&output) == code && expected.iter().all(|part| text.contains(part)),
+        "{arguments}: {}: {text}",
         status(&output)
     );
-    said
+    text
 }

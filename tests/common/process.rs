@@ -1,4 +1,4 @@
-//! Processes that run beside a test. None outlives its test, and no test depends on how fast they are.
+//! Background child processes. None outlives its test, and no test depends on their speed.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "real processes take real time")]
 
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 /// Tests wait for states that take a fraction of a second, so only a hang reaches this limit.
 const HANG_AFTER: Duration = Duration::from_secs(60);
 
-/// Waits until a state is reached. `state` describes it for the message of a hang.
+/// Polls until `is_reached` returns true. `state` describes the condition in the timeout message.
 #[track_caller]
 pub fn wait_until(state: &str, mut is_reached: impl FnMut() -> bool) {
     let began_at = Instant::now();
@@ -19,14 +19,14 @@ pub fn wait_until(state: &str, mut is_reached: impl FnMut() -> bool) {
     }
 }
 
-/// A child process that is killed when this value is dropped, also by a failing assertion.
+/// A child process that is killed on drop, including when an assertion fails.
 pub struct Process {
     pub child: Child,
     command_line: String,
 }
 
 impl Process {
-    /// Starts a command with the default actions for signals, however the tests were started.
+    /// Spawns `command` with default signal dispositions, regardless of how the tests were started.
     pub fn start(command: &mut Command) -> Process {
         #[cfg(unix)]
         reset_signals_of_children();
@@ -40,11 +40,11 @@ impl Process {
     /// Sends a signal such as `INT`, unless the process has ended.
     #[cfg(unix)]
     pub fn signal(&mut self, name: &str) {
-        // The shell has `kill` built in; small containers have no such program.
+        // Use the shell's built-in `kill`, because minimal containers have no `kill` binary.
         assert!(self.has_ended() || shell_succeeds(&format!("kill -{name} {}", self.child.id())));
     }
 
-    /// Waits for the end of the process, and returns what it wrote to the pipes that the test has not taken.
+    /// Waits for the process to exit, and returns the output from the pipes that the test has not taken.
     #[track_caller]
     pub fn output(mut self) -> Output {
         drop(self.child.stdin.take());
@@ -62,7 +62,7 @@ impl Drop for Process {
     }
 }
 
-/// A process would block on a pipe that nobody reads.
+/// Drains `pipe` on a separate thread, so that the child does not block on a full pipe.
 fn read_in_background(pipe: Option<impl Read + Send + 'static>) -> std::thread::JoinHandle<Vec<u8>> {
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
@@ -73,8 +73,10 @@ fn read_in_background(pipe: Option<impl Read + Send + 'static>) -> std::thread::
     })
 }
 
-/// `nohup`, and `&` in a script, start the tests with ignored signals, which a child would inherit. A child does not
-/// inherit a handler. So each ignored signal gets a handler without effect, and the tests themselves still survive it.
+/// Ensures that child processes do not inherit ignored signals.
+///
+/// `nohup`, and `&` in a script, start the tests with some signals ignored. Children inherit that, but not handlers.
+/// Each ignored signal therefore gets a no-op handler, so the test process itself still survives it.
 #[cfg(unix)]
 fn reset_signals_of_children() {
     use std::sync::{Once, atomic::AtomicBool};

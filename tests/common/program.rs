@@ -1,4 +1,4 @@
-//! Runs the program and reads what it printed.
+//! Runs the `dynamo-sim` binary and inspects its output.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -7,22 +7,22 @@ use serde_json::Value as Json;
 
 use super::{Folder, root};
 
-/// The program of this build.
+/// Path of the binary that Cargo built for these tests.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_dynamo-sim");
 
-/// The program that `DYNAMO_SIM` names, usually a release build.
+/// Returns the binary named by `DYNAMO_SIM`, usually a release build.
 pub fn other_build() -> Option<PathBuf> {
     std::env::var_os("DYNAMO_SIM").map(PathBuf::from)
 }
 
-/// The program that tests start: that of `DYNAMO_SIM`, or else that of this build.
+/// Returns the binary under test: `DYNAMO_SIM` if set, otherwise `PROGRAM`.
 pub fn tested_program() -> PathBuf {
     other_build().unwrap_or(PROGRAM.into())
 }
 
-/// A command without input, whose output is captured.
+/// Builds a command with no standard input and with captured output.
 pub fn program(arguments: &[&str], directory: &Path) -> Command {
-    // A release build has no seeded bugs.
+    // Release builds contain no mutants.
     let executable = if arguments.contains(&"--mutant") { PROGRAM.into() } else { tested_program() };
     let mut command = Command::new(executable);
     command.args(arguments).current_dir(directory).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -33,25 +33,25 @@ pub fn run(arguments: &[&str], directory: &Path) -> Output {
     program(arguments, directory).output().expect("the program starts")
 }
 
-/// Runs the program in the checkout. Returns its exit status, standard output and standard error.
+/// Runs the program in the repository root. Returns its exit status, standard output and standard error.
 pub fn run_in_root(arguments: &[&str]) -> (i32, String, String) {
     let output = run(arguments, root());
     (status(&output), text(&output.stdout), text(&output.stderr))
 }
 
-/// The output of a `trace` command that must succeed.
+/// Runs `trace`, asserts that it succeeds, and returns its standard output.
 #[track_caller]
 pub fn traced(arguments: &[&str]) -> String {
-    let (status, out, said) = run_in_root(&[&["trace"], arguments].concat());
-    assert_eq!(status, 0, "{said}");
-    out
+    let (status, stdout, stderr) = run_in_root(&[&["trace"], arguments].concat());
+    assert_eq!(status, 0, "{stderr}");
+    stdout
 }
 
 pub fn status(output: &Output) -> i32 {
     output.status.code().expect("it was not killed")
 }
 
-/// What the program printed, without the lines of progress that it logs each minute on a busy machine.
+/// Decodes program output, dropping the progress lines that it logs once a minute on a busy machine.
 pub fn text(bytes: &[u8]) -> String {
     let text = str::from_utf8(bytes).expect("it is UTF-8");
     text.split_inclusive('\n').filter(|line| !is_logged_progress(line)).collect()
@@ -64,7 +64,7 @@ fn is_logged_progress(line: &str) -> bool {
     !is_on_a_terminal && (elapsed.ends_with(" s") || elapsed.ends_with(" min"))
 }
 
-/// Standard output [without its overrides](without_overrides), then standard error.
+/// Returns standard output [without the override list](without_overrides), followed by standard error.
 pub fn printed(output: &Output) -> String {
     without_overrides(&text(&output.stdout)) + &text(&output.stderr)
 }
@@ -83,31 +83,32 @@ pub fn without_overrides(output: &str) -> String {
     kept
 }
 
-/// The text with single spaces between words, so that a test does not depend on line wrapping.
+/// Collapses whitespace to single spaces, so that a test does not depend on line wrapping.
 pub fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// The first lines of a screen, as one line.
+/// Returns the first `lines` lines of the output, joined into one.
 pub fn first_lines(lines: usize, screen: &str) -> String {
     one_line(&screen.lines().take(lines).collect::<Vec<_>>().join(" "))
 }
 
 /// Asserts the exit status and the error message, and that there is no data on standard output and no panic.
 #[track_caller]
-pub fn refused(output: &Output, code: i32, says: &str) {
-    let said = text(&output.stderr);
-    assert_eq!(status(output), code, "{said}");
+pub fn refused(output: &Output, code: i32, expected: &str) {
+    let stderr = text(&output.stderr);
+    assert_eq!(status(output), code, "{stderr}");
     assert!(output.stdout.is_empty(), "data on standard output: {}", text(&output.stdout));
-    assert!(mentions(&said, says) && !said.contains("panicked"), "{said:?} does not say {says:?}");
+    assert!(mentions(&stderr, expected) && !stderr.contains("panicked"), "{stderr:?} does not say {expected:?}");
 }
 
-/// Tests spell paths with slashes on every system.
-fn mentions(said: &str, part: &str) -> bool {
-    said.contains(part) || said.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
+/// Like `str::contains`, but also matches native path separators, because tests use slashes on every platform.
+fn mentions(output: &str, part: &str) -> bool {
+    output.contains(part) || output.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
 }
 
-/// Whether `text` contains all `parts`, in any order. Numbers match only as a whole: `3` is not in `30`, `3.5` or `n3`.
+/// Returns whether `text` contains all `parts`, in any order. Only whole numbers match: `3` is not in `30`, `3.5` or
+/// `n3`.
 pub fn has_all(text: &str, parts: &[&str]) -> bool {
     let with_slashes = text.replace(std::path::MAIN_SEPARATOR, "/");
     parts.iter().all(|part| has_part(text, part) || has_part(&with_slashes, part))
@@ -117,7 +118,7 @@ fn has_part(text: &str, part: &str) -> bool {
     text.match_indices(part).any(|(start, _)| !splits_number(text, start) && !splits_number(text, start + part.len()))
 }
 
-/// Whether a byte offset lies inside a number such as `1,250.5`, or before the digits of a name such as `n3`.
+/// Returns whether `offset` lies inside a number such as `1,250.5`, or before the digits of a name such as `n3`.
 fn splits_number(text: &str, offset: usize) -> bool {
     match text.as_bytes().split_at(offset) {
         ([.., b'0'..=b'9', b'.' | b','], [b'0'..=b'9', ..]) => true,
@@ -132,8 +133,7 @@ pub fn assert_has_all(text: &str, parts: &[&str]) {
     assert!(has_all(text, parts), "not all of {parts:?} are in: {text}");
 }
 
-/// Whether one line of `output` [contains all](has_all) `parts`. A wrapped line counts as one, and runs of spaces as one
-/// space.
+/// Returns whether one line of `output` [contains all](has_all) `parts`, after unwrapping lines and collapsing spaces.
 pub fn has_line(output: &str, parts: &[&str]) -> bool {
     unwrapped_lines(output).iter().any(|line| has_all(line, parts))
 }
@@ -162,7 +162,7 @@ fn unwrapped_lines(output: &str) -> Vec<String> {
     lines.iter().map(|line| one_line(line)).collect()
 }
 
-/// Commands that run in the folder. Their arguments are separated by spaces.
+/// Methods that run the program in this folder. `arguments` is split on whitespace.
 impl Folder {
     pub fn command(&self, arguments: &str) -> Command {
         program(&arguments.split_whitespace().collect::<Vec<_>>(), self.path())
@@ -172,7 +172,8 @@ impl Folder {
         self.command(arguments).output().expect("the program starts")
     }
 
-    /// The standard output of a command that must succeed, [without its overrides](without_overrides).
+    /// Asserts that the command succeeds, and returns its standard output [without the override
+    /// list](without_overrides).
     #[track_caller]
     pub fn ok(&self, arguments: &str) -> String {
         let output = self.run(arguments);
@@ -181,11 +182,11 @@ impl Folder {
     }
 
     #[track_caller]
-    pub fn refused(&self, arguments: &str, code: i32, says: &str) {
-        refused(&self.run(arguments), code, says);
+    pub fn refused(&self, arguments: &str, code: i32, expected: &str) {
+        refused(&self.run(arguments), code, expected);
     }
 
-    /// Like [`Folder::refused`], for an error message that must contain all `parts` in one line.
+    /// Like [`Folder::assert_refused`], but one line of the error message must contain all `parts`.
     #[track_caller]
     pub fn refused_with(&self, arguments: &str, code: i32, parts: &[&str]) {
         let output = self.run(arguments);
@@ -193,7 +194,7 @@ impl Folder {
         assert_line(&text(&output.stderr), parts);
     }
 
-    /// Asserts the exit status. Returns [both streams](printed) with their line breaks, for [`assert_line`].
+    /// Asserts the exit status. Returns [both streams](combined_output) with their line breaks, for [`assert_line`].
     #[track_caller]
     pub fn screen(&self, arguments: &str, code: i32) -> String {
         let output = self.run(arguments);
@@ -210,15 +211,15 @@ impl Folder {
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{arguments}: {error}"))
     }
 
-    /// Asserts the exit status and that all of `says` is printed. Returns both streams in one line.
+    /// Asserts the exit status and that every `expected` string is printed. Returns both streams as one line.
     #[track_caller]
-    pub fn exits(&self, arguments: &str, code: i32, says: &[&str]) -> String {
+    pub fn exits(&self, arguments: &str, code: i32, expected: &[&str]) -> String {
         let output = self.run(arguments);
-        let said = one_line(&printed(&output));
-        assert_eq!(status(&output), code, "{arguments}: {said}");
-        for part in says {
-            assert!(mentions(&said, part), "{arguments} does not say {part:?}: {said}");
+        let combined = one_line(&printed(&output));
+        assert_eq!(status(&output), code, "{arguments}: {combined}");
+        for part in expected {
+            assert!(mentions(&combined, part), "{arguments} does not say {part:?}: {combined}");
         }
-        said
+        combined
     }
 }

@@ -1,4 +1,4 @@
-//! Seeded draws for tests that make up their scenarios.
+//! A seeded random number generator for tests that generate scenarios.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -12,13 +12,13 @@ impl Dice {
         Dice { seed, throws: 0 }
     }
 
-    /// Both ends are included.
-    pub fn between(&mut self, least: u64, most: u64) -> u64 {
+    /// Returns a random number in `min..=max`.
+    pub fn between(&mut self, min: u64, max: u64) -> u64 {
         self.throws += 1;
-        least + xxh3_64_with_seed(&[self.seed, self.throws].map(u64::to_le_bytes).concat(), 0) % (most - least + 1)
+        min + xxh3_64_with_seed(&[self.seed, self.throws].map(u64::to_le_bytes).concat(), 0) % (max - min + 1)
     }
 
-    pub fn pick<T: Clone>(&mut self, all: &[T]) -> T {
-        all[self.between(0, all.len() as u64 - 1) as usize].clone()
+    pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {
+        items[self.between(0, items.len() as u64 - 1) as usize].clone()
     }
 }

@@ -1,4 +1,4 @@
-//! What released programs stored. `tests/released` has an archive for each.
+//! Files written by released versions. `tests/released` has one archive per version.
 
 #![expect(clippy::disallowed_types, reason = "the archives are unpacked once for all tests")]
 
@@ -11,13 +11,13 @@ use flate2::read::GzDecoder;
 
 use super::entries;
 
-/// A file or folder of the unpacked samples, such as `be0eea6/run`. Tests only read these.
+/// Returns the path of an unpacked file or folder, such as `be0eea6/run`. Tests must not modify it.
 pub fn released(path: impl AsRef<Path>) -> PathBuf {
     static UNPACKED: LazyLock<PathBuf> = LazyLock::new(unpack);
     UNPACKED.join(path)
 }
 
-/// The folder has the hash of the archives in its name, so later runs of the tests share it until one changes.
+/// Unpacks the archives into a folder named after their hash, so later test runs reuse it until an archive changes.
 fn unpack() -> PathBuf {
     let mut archives = entries("tests/released");
     archives.retain(|path| path.extension().is_some_and(|ending| ending == "gz"));
@@ -32,7 +32,7 @@ fn unpack() -> PathBuf {
             let bytes = GzDecoder::new(File::open(&path).expect("it is listed"));
             tar::Archive::new(bytes).unpack(&fresh).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         }
-        // Another process may have been quicker.
+        // Another process may have unpacked them first.
         assert!(fs::rename(&fresh, &folder).is_ok() || folder.exists(), "{}", folder.display());
     }
     folder

@@ -1,4 +1,4 @@
-//! Loads scenarios that must be valid, and builds their runs.
+//! Loads scenarios that are expected to be valid, and builds their run configurations.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use dynamo_sim::scenario::{Loaded, load};
 
 use super::root;
 
-/// Overrides as `--set` takes them: path and value.
+/// `(path, value)` overrides, as passed to `--set`.
 pub type Set<'a> = &'a [(&'a str, &'a str)];
 
 pub fn load_source(source: &dyn Source, set: Set<'_>) -> Loaded {
@@ -21,7 +21,7 @@ pub fn load_text(text: &str, set: Set<'_>) -> Loaded {
     load_source(&Memory::new("x.json", text), set)
 }
 
-/// A relative path starts at the checkout.
+/// Loads a scenario file. Relative paths are resolved against the repository root.
 pub fn load_file(path: impl AsRef<Path>, set: Set<'_>) -> Loaded {
     load_source(&Disk::open(&root().join(path).to_string_lossy()).expect("the scenario is readable"), set)
 }
@@ -31,7 +31,7 @@ pub fn config_of(loaded: &Loaded, setting: usize, seed: u64) -> RunConfig {
     built.unwrap_or_else(|errors| panic!("{}: {errors:?}", loaded.name)).config
 }
 
-/// The run of a scenario's first setting.
+/// Builds the run configuration for a scenario's first setting.
 pub fn config(text: &str, set: Set<'_>, seed: u64) -> RunConfig {
     config_of(&load_text(text, set), 0, seed)
 }
@@ -44,7 +44,7 @@ pub const SHOP: &str = r#"{ "version": 1, "duration": "2s",
     "keys": { "uniform": { "count": 50 } }, "mix": { "get": 0.8, "put": 0.2 } } ],
   "script": [ { "name": "down", "at": "1500ms", "for": "500ms", "crash": { "nodes": "n2" } } ] }"#;
 
-/// The digest of the run of a scenario's last setting.
+/// Runs the scenario's last setting with seed 1 and returns the digest.
 pub fn digest_of(file: &serde_json::Value, set: Set<'_>) -> u128 {
     let loaded = load_text(&file.to_string(), set);
     dynamo_sim::cluster::run(&config_of(&loaded, loaded.settings.len() - 1, 1), &mut []).digest

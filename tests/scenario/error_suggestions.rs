@@ -95,5 +95,5 @@ fn the_rules_of_a_misnamed_section_are_checked_in_the_same_round() {
 }
 
 fn errors(file: &Json) -> String {
-    super::with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
+    crate::common::data_files::with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
 }

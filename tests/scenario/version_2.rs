@@ -84,8 +84,8 @@ fn the_peer_timeout_is_four_times_the_slowest_p99_within_its_limits() {
             assert_eq!(spec.cluster.coordination.peer_timeout.0.map(|span| span.as_ms()), ms, "{set:?}");
         }
     }
-    let trips = super::with_data(
-        &super::ROUND_TRIPS.replacen('1', "2", 1),
+    let trips = crate::common::data_files::with_data(
+        &crate::common::data_files::ROUND_TRIPS.replacen('1', "2", 1),
         "ms,london,tokyo,sydney\nlondon,,200,240\ntokyo,200,,100\nsydney,240,100,\n",
     );
     assert_eq!(trips.unwrap().base.encode()["cluster"]["coordination"]["peer_timeout"], "500ms");

@@ -1,4 +1,4 @@
-//! Cases in which a mechanism must keep its contract, each reduced to a few steps. The auditor judges them.
+//! Minimal scenarios in which a mechanism must satisfy its contract, as checked by the auditor.
 
 use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::check::audit::Auditor;
@@ -6,7 +6,7 @@ use dynamo_sim::check::{Finding, Property};
 
 use crate::common::{config_of, load_text};
 
-/// Asserts that a run keeps every contract, and that its steps find what they expect.
+/// Asserts, for each seed, that all audited properties and all step expectations hold.
 fn keeps_contracts(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     let loaded = load_text(scenario, &[]);
     let properties = Property::ALL.iter().copied().filter(|property| Auditor::is_required_for(*property)).collect();
@@ -27,7 +27,7 @@ fn keeps_contracts(scenario: &str, seeds: impl IntoIterator<Item = u64>) {
     }
 }
 
-/// A, B and C own the key; D and E are its stand-ins. A message takes 1 ms.
+/// Builds a scenario in which A, B and C own the key, D and E are its stand-ins, and a message takes 1 ms.
 fn script(cluster: &str, steps: &str) -> String {
     format!(
         r#"{{ "version": 1, "settle": "5s",
@@ -55,7 +55,8 @@ fn a_concurrent_join_and_leave_both_take_effect() {
 
 #[test]
 fn a_stand_in_for_a_failed_replica_has_a_whole_peer_timeout() {
-    // B's failure calls D at 3 ms. D is silent, so E is asked at 103 ms; its answer reaches the client at 106 ms.
+    // After B fails, D is queried at 3 ms. D does not respond, so E is queried at 103 ms. The client gets its response
+    // at 106 ms.
     let steps = r#"{ "at": "0s", "disk_error": { "nodes": "B", "on": "write" } }, { "at": "0s", "pause": { "nodes": "D" } },
       { "at": "0s", "client": "c", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 },
         "expect": { "outcome": "ok", "latency": { "at_least": "106ms", "at_most": "106ms" } } }"#;

@@ -1,8 +1,8 @@
-//! One scenario and one seed are one run, to the last bit: whoever watches, in whichever process, with any number of
-//! jobs, in debug and in release builds. Unrelated parts do not disturb each other's random draws.
+//! Tests that a scenario and a seed determine a run bit for bit, regardless of observers, process, number of jobs and
+//! build profile, and that unrelated components do not affect each other's random numbers.
 //!
-//! `UPDATE_GOLDEN=1 cargo test determinism::` rewrites the golden digests; read the difference before it is
-//! committed, and say in the message why these numbers moved.
+//! `UPDATE_GOLDEN=1 cargo test determinism::` regenerates the golden digests. Review the diff before committing, and
+//! explain in the commit message why they changed.
 
 use std::path::Path;
 use std::process::Command;
@@ -21,10 +21,10 @@ use crate::common::{
     self, Folder, PROGRAM, Set, assert_golden, assert_same_files, config_of, folder, load_file, other_build, root,
 };
 
-/// A scenario, number of the setting, seed, and what is changed so that it takes no time.
+/// Scenario file, setting index, seed, and overrides that keep the run short.
 type Chosen = (&'static str, usize, u64, &'static [(&'static str, &'static str)]);
 
-/// A run of each kind.
+/// One run of each kind.
 const RUNS: &[Chosen] = &[
     ("scenarios/smallest.json", 0, 1, &[("duration", "2s")]),
     ("scenarios/ce-3-sloppy-stale-after-ack.json", 0, 1, &[]),
@@ -94,7 +94,7 @@ fn a_run_repeats_to_the_last_bit() {
     }
 }
 
-/// Hears everything, and keeps a count so that the listening is not for nothing.
+/// Subscribes to all observations and counts them, to show that some were delivered.
 #[derive(Default)]
 struct Listener {
     heard: u64,
@@ -127,23 +127,27 @@ impl Observer for Listener {
 fn observers_do_not_change_a_run() {
     for (file, setting, seed, changes) in RUNS {
         let config = config(file, *setting, *seed, changes);
-        let (mut recorder, mut listener) = (Recorder::new(&config), Listener::default());
-        let watched = cluster::run(&config, &mut [&mut recorder, &mut listener]);
-        assert!(listener.heard > 0, "{file}: there is something to hear");
-        let unwatched = unwatched(&config);
-        assert_eq!((watched.digest, watched.events), (unwatched.digest, unwatched.events), "{file}: the same events");
-        assert_eq!(watched.steps, unwatched.steps, "{file}: what steps come to does not depend on who listens");
-        assert!(watched == unwatched, "{file}: observers cannot touch the run");
+        let (mut recorder, mut counter) = (Recorder::new(&config), Listener::default());
+        let observed = cluster::run(&config, &mut [&mut recorder, &mut counter]);
+        assert!(counter.heard > 0, "{file}: there is something to hear");
+        let unobserved = unwatched(&config);
+        assert_eq!(
+            (observed.digest, observed.events),
+            (unobserved.digest, unobserved.events),
+            "{file}: the same events"
+        );
+        assert_eq!(observed.steps, unobserved.steps, "{file}: what steps come to does not depend on who listens");
+        assert!(observed == unobserved, "{file}: observers cannot touch the run");
     }
 }
 
 #[test]
 fn different_seeds_give_different_runs() {
-    // A script without chance is the same with every seed; all others are not.
-    let without_chance = ["scenarios/ce-3-sloppy-stale-after-ack.json"];
-    for (file, setting, seed, changes) in RUNS.iter().filter(|(file, ..)| !without_chance.contains(file)) {
-        let [one, other] = [*seed, seed + 1].map(|seed| unwatched(&config(file, *setting, seed, changes)).digest);
-        assert_ne!(one, other, "{file}: a seed is named in every draw");
+    // A script without randomness gives the same run for every seed. All other scenarios must differ.
+    let seed_independent = ["scenarios/ce-3-sloppy-stale-after-ack.json"];
+    for (file, setting, seed, changes) in RUNS.iter().filter(|(file, ..)| !seed_independent.contains(file)) {
+        let [first, second] = [*seed, seed + 1].map(|seed| unwatched(&config(file, *setting, seed, changes)).digest);
+        assert_ne!(first, second, "{file}: a seed is named in every draw");
     }
 }
 
@@ -153,11 +157,11 @@ fn golden_digests_have_not_moved() {
         let end = unwatched(&config(file, *setting, *seed, changes));
         format!("{:032x} {:>8} events  {file} setting {setting} seed {seed}\n", end.digest, end.events)
     });
-    let now: String = lines.collect();
-    assert_golden("tests/golden/digests.txt", &now, "UPDATE_GOLDEN=1 cargo test determinism::");
+    let actual: String = lines.collect();
+    assert_golden("tests/golden/digests.txt", &actual, "UPDATE_GOLDEN=1 cargo test determinism::");
 }
 
-/// A corrected metric moves no digest, and the mark of the build must follow it all the same.
+/// Fixing a metric changes no digest, but must still change the build ID.
 #[test]
 fn the_metrics_of_the_golden_runs_have_not_moved() {
     let lines = RUNS.iter().map(|(file, setting, seed, changes)| {
@@ -170,7 +174,7 @@ fn the_metrics_of_the_golden_runs_have_not_moved() {
     assert_golden("tests/golden/metrics.txt", &lines.collect::<String>(), "UPDATE_GOLDEN=1 cargo test determinism::");
 }
 
-/// Runs the program and returns its exit status; results go to `out`.
+/// Runs `program run`, writing the results to `out`, and returns the exit status.
 fn run(program: &Path, arguments: &[&str], out: &Path) -> i32 {
     let run = Command::new(program)
         .arg("run")
@@ -182,19 +186,19 @@ fn run(program: &Path, arguments: &[&str], out: &Path) -> i32 {
         .output()
         .expect("the program starts");
     let status = run.status.code().expect("the program ends by itself");
-    // Few seeds may leave an expectation over all of them open or broken; here only the files matter.
+    // With few seeds, an expectation over all seeds may be inconclusive or fail. Only the files matter here.
     assert!(matches!(status, 0 | 1 | 3), "{arguments:?}: {status}: {}", String::from_utf8_lossy(&run.stderr));
     status
 }
 
-fn assert_equal_files(folder: &Folder, one: &Path, other: &Path) {
-    let [one, other] = [one, other].map(|path| folder.files(&path.to_string_lossy()));
-    assert!(one.len() > 2, "there are results to compare: {:?}", one.keys());
-    assert_same_files(&one, &other);
+fn assert_equal_files(folder: &Folder, left: &Path, right: &Path) {
+    let [left, right] = [left, right].map(|path| folder.files(&path.to_string_lossy()));
+    assert!(left.len() > 2, "there are results to compare: {:?}", left.keys());
+    assert_same_files(&left, &right);
 }
 
-/// `DYNAMO_SIM` names the program of another build, for example `target/release/dynamo-sim`; without it both processes
-/// are of this build.
+/// `DYNAMO_SIM` can name the binary of another build, such as `target/release/dynamo-sim`. By default, both processes
+/// use this build.
 #[test]
 fn results_of_two_processes_are_equal_byte_for_byte() {
     let other_build = other_build().unwrap_or_else(|| PROGRAM.into());
@@ -205,9 +209,9 @@ fn results_of_two_processes_are_equal_byte_for_byte() {
     for (name, arguments) in
         [("everything", &everything[..]), ("chaos", &["scenarios/chaos.json", "--seeds", "1..5", "--jobs", "1"])]
     {
-        let [one, other] = ["one", "other"].map(|process| folder.path().join(format!("{name}-{process}")));
-        assert_eq!(run(PROGRAM.as_ref(), arguments, &one), run(&other_build, arguments, &other));
-        assert_equal_files(&folder, &one, &other);
+        let [first, second] = ["one", "other"].map(|process| folder.path().join(format!("{name}-{process}")));
+        assert_eq!(run(PROGRAM.as_ref(), arguments, &first), run(&other_build, arguments, &second));
+        assert_equal_files(&folder, &first, &second);
     }
 }
 
@@ -227,7 +231,7 @@ fn results_do_not_depend_on_the_number_of_jobs() {
     }
 }
 
-/// When the operations of the first group should have begun, and on which keys, in the order of their beginning.
+/// Records the intended start time and the key of each operation of the first client group, in start order.
 #[derive(Default)]
 struct Arrivals {
     of_first: Vec<(u64, u32)>,
@@ -238,7 +242,7 @@ impl Observer for Arrivals {
         Interest { operations: true, ..Interest::default() }
     }
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
-        // Of an update the whole arrives; its get and put follow from it.
+        // An update is a single arrival; its get and put are derived from it.
         if let Observation::Started { group, key, intended_at, part: false, .. } = observation
             && group.index() == 0
         {
@@ -253,24 +257,24 @@ fn arrivals(config: &RunConfig) -> Vec<(u64, u32)> {
     arrivals.of_first
 }
 
-/// A small cluster with the group that is watched, and what else there is.
-fn with(cluster: &str, more_clients: &str, more: &str) -> RunConfig {
+/// Builds a small cluster with the observed client group, plus extra cluster fields, groups and top-level fields.
+fn with(cluster: &str, extra_clients: &str, extra_fields: &str) -> RunConfig {
     written(&format!(
         r#"{{
           "version": 1, "duration": "5s",
           "cluster": {{ "nodes": 6{cluster} }},
           "clients": [
             {{ "name": "users", "count": 20, "arrival": {{ "open": {{ "rate": "300/s" }} }},
-              "keys": {{ "zipf": {{ "count": 500 }} }} }}{more_clients}
-          ]{more}
+              "keys": {{ "zipf": {{ "count": 500 }} }} }}{extra_clients}
+          ]{extra_fields}
         }}"#
     ))
 }
 
 #[test]
 fn adding_clients_or_faults_does_not_change_the_arrivals_of_other_clients() {
-    let plain = arrivals(&with("", "", ""));
-    assert!(plain.len() > 1000, "300 arrivals a second for five seconds: {}", plain.len());
+    let baseline = arrivals(&with("", "", ""));
+    assert!(baseline.len() > 1000, "300 arrivals a second for five seconds: {}", baseline.len());
     let others = r#", { "name": "others", "count": 7, "key_prefix": "o", "arrival": { "open": { "rate": "100/s" } } }"#;
     let closed = r#", { "name": "more", "count": 3, "arrival": { "closed": { "think": { "exponential": { "mean": "5ms" } } } } }"#;
     let crash = r#", "script": [ { "name": "down", "at": "1s", "for": "2s", "crash": { "nodes": "n2" } } ]"#;
@@ -279,7 +283,7 @@ fn adding_clients_or_faults_does_not_change_the_arrivals_of_other_clients() {
     let chaos = r#", "chaos": {}"#;
     let scripted = r#", "script": [ { "name": "look", "at": "1s", "client": "ann", "get": { "key": "k1" } } ]"#;
     let buckets = r#", "measure": { "bucket": "100ms" }"#;
-    for (what, config) in [
+    for (change, config) in [
         ("a group with keys of its own", with("", others, "")),
         ("a group with the same keys", with("", closed, "")),
         ("a crash", with("", "", crash)),
@@ -290,18 +294,18 @@ fn adding_clients_or_faults_does_not_change_the_arrivals_of_other_clients() {
         ("a larger W", with(r#", "replication": { "w": 3 }"#, "", "")),
         ("no hints", with(r#", "hints": "off""#, "", "")),
     ] {
-        assert_eq!(arrivals(&config), plain, "{what} does not change this group's draws");
+        assert_eq!(arrivals(&config), baseline, "{change} does not change this group's draws");
     }
 }
 
 #[test]
 fn the_timeline_bucket_size_does_not_change_the_run() {
-    let [one, other] = ["", r#", "measure": { "bucket": "70ms", "load_window": "1s" }"#].map(|more| {
-        let config = with("", "", more);
+    let [first, second] = ["", r#", "measure": { "bucket": "70ms", "load_window": "1s" }"#].map(|extra_fields| {
+        let config = with("", "", extra_fields);
         let mut recorder = Recorder::new(&config);
         cluster::run(&config, &mut [&mut recorder])
     });
-    assert_eq!(one, other, "what is measured is not what happens");
+    assert_eq!(first, second, "what is measured is not what happens");
 }
 
 #[test]

@@ -1,13 +1,14 @@
-//! Operations that are in progress when a run ends.
+//! Tests how operations that are still in flight at the end of a run are completed and counted.
 
 use crate::common::{FileRun, run_file};
 
+/// Asserts that every started operation of kind `op` is counted as succeeded, failed or unfinished.
 fn assert_accounted(run: &FileRun, op: &str) {
     let reasons = ["timeout", "too_few_replicas", "no_coordinator", "refused"];
     let failed: f64 = reasons.iter().map(|reason| run.metric(&format!("{op}.failures.{reason}"))).sum();
-    let (begun, unfinished) = (run.metric(&format!("{op}.count")), run.metric(&format!("{op}.unfinished")));
-    let succeeded = (begun * run.metric(&format!("{op}.success"))).round();
-    assert_eq!(begun, succeeded + failed + unfinished, "{op}: {}", run.screen);
+    let (started, unfinished) = (run.metric(&format!("{op}.count")), run.metric(&format!("{op}.unfinished")));
+    let succeeded = (started * run.metric(&format!("{op}.success"))).round();
+    assert_eq!(started, succeeded + failed + unfinished, "{op}: {}", run.screen);
 }
 
 #[test]
@@ -23,26 +24,28 @@ fn operations_in_flight_at_the_end_run_until_their_response_or_timeout() {
     assert_accounted(&cut_off, "get");
 }
 
-/// Nothing times out, so a get that lacks its quorum waits for ever.
+/// Disables all timeouts, so a get that cannot reach its quorum waits forever.
 const NO_TIMEOUTS: [&str; 3] =
     ["clients.u.timeout=never", "cluster.coordination.timeout=never", "cluster.coordination.peer_timeout=never"];
 
 #[test]
 #[ignore = "slow"]
 fn operations_that_never_end_count_as_unfinished_and_as_slowest_in_latency_bounds() {
-    let expecting = |expect: &str| {
+    let run_with_expectation = |expect: &str| {
         run_file("unfinished/never-answered", &[&NO_TIMEOUTS[..], &[&format!("expect=[{expect}]")]].concat())
     };
-    let stuck = expecting(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
+    let stuck = run_with_expectation(r#"{"metric": "get.latency.p99", "at_most": "5ms"}"#);
     stuck.must_exit(1).must_say("10.3% of gets failed, and it allows 1%");
     stuck.must_say_in_detail("get 19,887 89.73%").must_say_in_detail("unfinished 2,042").must_say_in_detail("≥ ");
     assert!(stuck.summary["virtual_ms"].as_f64().is_some_and(|ms| ms < 10_010.0), "nothing is left to wait for");
     assert_accounted(&stuck, "get");
-    expecting(r#"{"metric": "get.latency.p50", "at_most": "5ms"}"#).must_exit(0);
-    expecting(r#"{"metric": "get.latency.p99", "at_least": "0.01ms", "at_most": "5ms"}"#).must_exit(3);
-    expecting(r#"{"metric": "get.latency.mean", "at_most": "0.1ms"}"#).must_exit(1).must_say("measured at least");
-    expecting(r#"{"metric": "get.latency.max", "at_least": "0.1ms"}"#).must_exit(0);
-    expecting(r#"{"metric": "get.success_worst", "at_least": 0.999}"#).must_exit(1);
+    run_with_expectation(r#"{"metric": "get.latency.p50", "at_most": "5ms"}"#).must_exit(0);
+    run_with_expectation(r#"{"metric": "get.latency.p99", "at_least": "0.01ms", "at_most": "5ms"}"#).must_exit(3);
+    run_with_expectation(r#"{"metric": "get.latency.mean", "at_most": "0.1ms"}"#)
+        .must_exit(1)
+        .must_say("measured at least");
+    run_with_expectation(r#"{"metric": "get.latency.max", "at_least": "0.1ms"}"#).must_exit(0);
+    run_with_expectation(r#"{"metric": "get.success_worst", "at_least": 0.999}"#).must_exit(1);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! What holds at the end of every run, whatever went wrong in it: messages and hints are conserved, nothing stays open,
-//! replicas agree, acknowledged writes are there, no dot names two writes.
+//! Tests the invariants that hold at the end of a run despite faults: messages and hints are conserved, no request
+//! stays open, replicas converge, acknowledged writes survive, and no two writes share a dot.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use dynamo_sim::version::{ClockScope, Scheme, Siblings, Version, WriteId};
 
 use crate::common::config;
 
-/// Remembers what was promised and what was seen.
+/// Records acknowledged writes, the versions each node applied, and reused dots.
 #[derive(Default)]
 struct GroundTruth {
     scheme: Option<Scheme>,
@@ -55,12 +55,12 @@ impl Observer for GroundTruth {
     }
 }
 
-/// What a kind of run promises beyond what all do.
+/// The invariants that hold only for some configurations.
 #[derive(Clone, Copy)]
 struct Promises {
-    /// No acknowledged write is lost, and no replica forgets: no disk loses anything.
+    /// No acknowledged write is lost and no replica regresses. Requires that no disk loses data.
     durable: bool,
-    /// No dot is given to two writes.
+    /// No two writes share a dot.
     dots: bool,
 }
 
@@ -68,60 +68,61 @@ const ALL: Promises = Promises { durable: true, dots: true };
 const DISKS_FAIL: Promises = Promises { durable: false, dots: true };
 const CLOCKS: Promises = Promises { durable: false, dots: false };
 
-/// Messages and hints are all accounted for, and in peace every node is up with nothing left open.
-fn counts_balance(simulation: &mut Simulation, wrong: &mut Vec<String>) {
+/// Checks that all messages and hints are accounted for, and that after the faults every node is up and leaks no
+/// requests or exchanges.
+fn counts_balance(simulation: &mut Simulation, violations: &mut Vec<String>) {
     let traffic = simulation.traffic().all();
-    let (arrived, under_way) = simulation.arrived_and_under_way();
-    if traffic.messages + traffic.duplicated != arrived + traffic.lost() + under_way {
-        wrong.push(format!("messages: {traffic:?}, {arrived} arrived, {under_way} under way"));
+    let (arrived, in_flight) = simulation.arrived_and_under_way();
+    if traffic.messages + traffic.duplicated != arrived + traffic.lost() + in_flight {
+        violations.push(format!("messages: {traffic:?}, {arrived} arrived, {in_flight} under way"));
     }
     // Hints.
-    let mut sums = dynamo_sim::protocol::stats::Stats::default();
-    simulation.nodes().iter().for_each(|node| sums.add(&node.stats));
+    let mut totals = dynamo_sim::protocol::stats::Stats::default();
+    simulation.nodes().iter().for_each(|node| totals.add(&node.stats));
     let pending: u64 = simulation.nodes().iter().map(|node| node.hints().len()).sum();
-    let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
-    if sums.hints_created != gone + pending || sums.hints_held != pending {
-        wrong.push(format!(
-            "hints: {pending} pending, {} held, {} created: {sums:?}",
-            sums.hints_held, sums.hints_created
+    let removed = totals.hints_delivered + totals.hints_expired + totals.hints_lost + totals.hints_replaced;
+    if totals.hints_created != removed + pending || totals.hints_held != pending {
+        violations.push(format!(
+            "hints: {pending} pending, {} held, {} created: {totals:?}",
+            totals.hints_held, totals.hints_created
         ));
     }
     // Leaks.
     for node in simulation.nodes() {
         if node.requests_open() > 0 || node.exchanges_open() > 1 {
             let (requests, exchanges) = (node.requests_open(), node.exchanges_open());
-            wrong.push(format!("{:?} has {requests} requests and {exchanges} exchanges open", node.id()));
+            violations.push(format!("{:?} has {requests} requests and {exchanges} exchanges open", node.id()));
         }
         if !simulation.is_up(node.id()) {
-            wrong.push(format!("{:?} is not up", node.id()));
+            violations.push(format!("{:?} is not up", node.id()));
         }
     }
 }
 
-/// Plays one run and says what did not hold.
-fn broken(config: &RunConfig, promises: Promises) -> Vec<String> {
+/// Simulates one run and returns its invariant violations.
+fn broken(config: &RunConfig, guarantees: Promises) -> Vec<String> {
     let scheme = config.node.versioning.scheme;
     let mut truth = GroundTruth { scheme: Some(scheme), ..GroundTruth::default() };
-    let mut wrong = Vec::new();
+    let mut violations = Vec::new();
     let mut observers: [&mut dyn Observer; 1] = [&mut truth];
     let mut simulation = Simulation::new(config, &mut observers);
     simulation.simulate();
-    counts_balance(&mut simulation, &mut wrong);
-    // One view, and equal replicas under it.
+    counts_balance(&mut simulation, &mut violations);
+    // All members must have the same view, and the replicas of each key must agree.
     let views: Vec<_> = simulation.nodes().iter().map(|node| node.view().clone()).collect();
     let placement = simulation.shared().placement(&views[0]);
     let is_member = |node: usize| placement.ring.is_member(NodeId(node as u32));
     if (0..views.len()).any(|node| is_member(node) && views[node].hash() != views[0].hash()) {
-        wrong.push("the views of members differ".into());
+        violations.push("the views of members differ".into());
     }
-    // Nobody sends heartbeats to a node that is no member.
+    // Only members are checked, because non-members receive no heartbeats.
     for node in simulation.nodes().iter().filter(|node| placement.ring.is_member(node.id())) {
         if let Some(suspect) = node.suspects().find(|&suspect| placement.ring.is_member(suspect)) {
-            wrong.push(format!("{:?} suspects {suspect:?} in peace", node.id()));
+            violations.push(format!("{:?} suspects {suspect:?} in peace", node.id()));
         }
     }
     let n = usize::from(config.node.n);
-    let mut at_replicas: BTreeMap<KeyId, Siblings> = BTreeMap::new();
+    let mut final_versions: BTreeMap<KeyId, Siblings> = BTreeMap::new();
     let mut replica_lists: BTreeMap<KeyId, Vec<NodeId>> = BTreeMap::new();
     for key in (0..simulation.shared().keys.len()).map(KeyId) {
         let segment = simulation.shared().keys.segment(key);
@@ -129,32 +130,33 @@ fn broken(config: &RunConfig, promises: Promises) -> Vec<String> {
         let versions = |node: NodeId| simulation.nodes()[node.index()].versions(key);
         let first = versions(replicas[0]);
         if let Some(other) = replicas.iter().find(|&&other| !same_versions(first, versions(other))) {
-            let [one, two] = [first, versions(*other)].map(|held| held.iter().map(|v| v.dot()).collect::<Vec<_>>());
-            wrong.push(format!("{key:?}: {:?} has {one:?}, {other:?} has {two:?}", replicas[0]));
+            let [first_dots, other_dots] =
+                [first, versions(*other)].map(|held| held.iter().map(|v| v.dot()).collect::<Vec<_>>());
+            violations.push(format!("{key:?}: {:?} has {first_dots:?}, {other:?} has {other_dots:?}", replicas[0]));
         }
-        at_replicas.insert(key, Siblings::from(first));
+        final_versions.insert(key, Siblings::from(first));
         replica_lists.insert(key, replicas);
     }
     drop(simulation);
-    if promises.dots {
-        wrong.append(&mut truth.wrong);
+    if guarantees.dots {
+        violations.append(&mut truth.wrong);
     }
-    if promises.durable {
+    if guarantees.durable {
         for (key, version) in &truth.acked {
-            if !at_replicas[key].covers(std::slice::from_ref(version), scheme) {
-                wrong.push(format!("{key:?}: the acknowledged {:?} is on no replica", version.dot()));
+            if !final_versions[key].covers(std::slice::from_ref(version), scheme) {
+                violations.push(format!("{key:?}: the acknowledged {:?} is on no replica", version.dot()));
             }
         }
         for ((node, key), seen) in &truth.applied {
-            if replica_lists[key].contains(node) && !at_replicas[key].covers(seen.versions(), scheme) {
-                wrong.push(format!("{key:?}: {node:?} has gone back"));
+            if replica_lists[key].contains(node) && !final_versions[key].covers(seen.versions(), scheme) {
+                violations.push(format!("{key:?}: {node:?} has gone back"));
             }
         }
     }
     if truth.writes == 0 {
-        wrong.push("nothing was written".into());
+        violations.push("nothing was written".into());
     }
-    wrong
+    violations
 }
 
 const BASE: &str = r#"{
@@ -172,14 +174,14 @@ const BASE: &str = r#"{
     "link": { "every": "3s", "for": "2s", "loss": 0.15, "duplicate": 0.1, "slower": 3, "extra": { "exponential": { "mean": "5ms" } } } }
 }"#;
 
-fn holds(name: &str, set: &[(&str, &str)], promises: Promises, seeds: u64) {
-    let mut wrong = Vec::new();
+fn holds(name: &str, set: &[(&str, &str)], guarantees: Promises, seeds: u64) {
+    let mut violations = Vec::new();
     for seed in 1..=seeds {
         let config = config(BASE, set, seed);
-        let found = broken(&config, promises);
-        wrong.extend(found.into_iter().take(4).map(|what| format!("{name}, seed {seed}: {what}")));
+        let found = broken(&config, guarantees);
+        violations.extend(found.into_iter().take(4).map(|violation| format!("{name}, seed {seed}: {violation}")));
     }
-    assert!(wrong.is_empty(), "{} violations:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(violations.is_empty(), "{} violations:\n{}", violations.len(), violations.join("\n"));
 }
 
 const TAIL: (&str, &str) = ("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 2}"#);
@@ -204,7 +206,7 @@ fn all_invariants_hold_with_slow_disks() {
 #[test]
 #[ignore = "slow"]
 fn joins_and_leaves_lose_no_write() {
-    // These gave a dot twice while a key that was dropped forgot later counters.
+    // These seeds reuse a dot if dropping a key also discards its later counters.
     for seed in [1025, 1040, 1048, 1226, 1263, 1318] {
         assert_eq!(broken(&config(BASE, &[JOIN, LEAVE], seed), ALL), [""; 0], "seed {seed}");
     }

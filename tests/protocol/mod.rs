@@ -1,4 +1,4 @@
-//! The mechanisms of the simulated store. `paper` is the place to begin.
+//! Tests of the simulated store's protocol mechanisms. Start with `paper`.
 
 mod contracts;
 mod determinism;

@@ -1,8 +1,8 @@
-//! One story for each of §4.2 to §4.9 of DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (2007).
+//! Example scenarios for §4.2 to §4.9 of DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (2007).
 //!
-//! Each test states a rule of the paper and shows it on a few nodes. Expected values come from the paper or from
-//! arithmetic. Unless a story says otherwise, (N, R, W) is the paper's (3, 2, 2). Repair mechanisms that would hide the
-//! effect are off. `docs/reference/script.md` describes the steps of a script.
+//! Each test states a rule of the paper and demonstrates it on a few nodes. Expected values come from the paper or from
+//! arithmetic. Unless a test overrides it, (N, R, W) is the paper's (3, 2, 2). Repair mechanisms that would hide the
+//! effect are off. `docs/reference/script.md` describes the script steps.
 
 use dynamo_sim::ring::{Boundary, Config, HashKind, Layout, NodeSpec, Ring, RingKind, Spread, position_from_degrees};
 use dynamo_sim::{NodeId, Scenario, Status};
@@ -43,7 +43,7 @@ fn section_4_3_a_key_is_replicated_on_n_distinct_successors() {
 /// Concurrent versions are all kept and returned, until a client writes with a context that covers them.
 #[test]
 fn section_4_4_concurrent_versions_survive_until_a_client_reconciles_them() {
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": { "nodes": ["Sx", "Sy", "Sz"] },
       "keys": { "K": { "first": "Sx" } },
@@ -68,7 +68,7 @@ fn section_4_4_concurrent_versions_survive_until_a_client_reconciles_them() {
         { "name": "end", "at": "7s", "client": "ben", "get": { "key": "K" }, "expect": { "values": ["d5"] } }
       ]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: a writer who has not seen D4 does not replace D4.
     let unaware_of_d4 = [
@@ -76,14 +76,14 @@ fn section_4_4_concurrent_versions_survive_until_a_client_reconciles_them() {
         ("script.D5.expect.context", r#"{ "Sx": 3, "Sy": 1 }"#),
         ("script.end.expect.values", r#"["d4", "d5"]"#),
     ];
-    assert_passes(story, &unaware_of_d4);
+    assert_passes(scenario, &unaware_of_d4);
 }
 
 /// §4.5, get and put. A node outside the top N of the preference list forwards a write to the first of them. The
 /// coordinator waits for W replicas on a write and for R on a read, so with R + W > N the two sets share a replica.
 #[test]
 fn section_4_5_a_read_quorum_overlaps_a_write_quorum() {
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] },
@@ -101,10 +101,10 @@ fn section_4_5_a_read_quorum_overlaps_a_write_quorum() {
           "expect": { "values": ["new"] } }
       ]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: with R = 1, R + W = N, and C answers from its own stale copy.
-    assert_passes(story, &[("cluster.replication.r", "1"), ("script.read.expect.values", r#"["old"]"#)]);
+    assert_passes(scenario, &[("cluster.replication.r", "1"), ("script.read.expect.values", r#"["old"]"#)]);
 }
 
 /// §4.6, hinted handoff. A write goes to the first N healthy nodes (a sloppy quorum). While A is down, D takes A's copy
@@ -112,7 +112,7 @@ fn section_4_5_a_read_quorum_overlaps_a_write_quorum() {
 #[test]
 fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
     // W = 3, so the write succeeds only if D's acknowledgement counts.
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B", "C", "D"], "ring": { "owners": ["A", "B", "C", "D"] }, "detector": "perfect",
@@ -129,7 +129,7 @@ fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
           "expect": { "holders": { "A": ["new"], "D": [] }, "hints": {} } }
       ]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: a strict quorum has only B and C, so the write fails.
     let strict = [
@@ -138,7 +138,7 @@ fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
         ("script.A-down.expect.hints", "{}"),
         ("script.A-back.expect.holders.A", r#"["old"]"#),
     ];
-    assert_passes(story, &strict);
+    assert_passes(scenario, &strict);
 }
 
 /// §4.7, replica synchronization. Two replicas compare the roots of their Merkle trees and descend only where hashes
@@ -146,7 +146,7 @@ fn section_4_6_a_stand_in_keeps_a_write_until_its_owner_returns() {
 #[test]
 fn section_4_7_merkle_trees_find_the_one_key_that_differs() {
     // The path to one of 2^10 leaves costs two hashes on each of the ten levels below the root.
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B"], "ring": { "owners": ["A", "B"] }, "replication": { "n": 2, "r": 1, "w": 1 },
@@ -161,13 +161,19 @@ fn section_4_7_merkle_trees_find_the_one_key_that_differs() {
       ],
       "expect": [{ "metric": "anti_entropy.hashes", "equals": 20 }, { "metric": "anti_entropy.keys", "equals": 1 }]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: if the write reaches both replicas, the roots are equal and nothing more is sent.
-    assert_passes(story, &[("script.write.put.reaches", "null"), ("expect.0.equals", "0"), ("expect.1.equals", "0")]);
+    assert_passes(
+        scenario,
+        &[("script.write.put.reaches", "null"), ("expect.0.equals", "0"), ("expect.1.equals", "0")],
+    );
 
     // Control: without the exchange, B stays stale.
-    assert_passes(story, &[("script.sync", "null"), ("script.end.expect.holders.B", r#"["old"]"#), ("expect", "[]")]);
+    assert_passes(
+        scenario,
+        &[("script.sync", "null"), ("script.end.expect.holders.B", r#"["old"]"#), ("expect", "[]")],
+    );
 }
 
 /// §4.8.1, membership. An administrator announces a join at one node. Every second each node reconciles its membership
@@ -175,7 +181,7 @@ fn section_4_7_merkle_trees_find_the_one_key_that_differs() {
 #[test]
 fn section_4_8_gossip_spreads_a_membership_change() {
     // D owns no range, so no transfer of keys notifies D of the join.
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B", "C", { "name": "D", "capacity": 0 }, { "name": "X", "member": false }],
@@ -189,19 +195,19 @@ fn section_4_8_gossip_spreads_a_membership_change() {
           "expect": { "members": ["A", "B", "C", "D", "X"] } }
       ]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: without gossip, D keeps its old view.
     let no_gossip =
         [("cluster.membership.gossip_every", "never"), ("script.view-of-D.expect.members", r#"["A", "B", "C", "D"]"#)];
-    assert_passes(story, &no_gossip);
+    assert_passes(scenario, &no_gossip);
 }
 
 /// §4.8.3, failure detection. A node suspects a peer that does not answer the node's own messages, and retries the peer
 /// periodically. The suspicion is local, and the peer stays a member of the ring.
 #[test]
 fn section_4_8_failure_detection_is_local() {
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B", "C"], "anti_entropy": "off",
@@ -217,17 +223,17 @@ fn section_4_8_failure_detection_is_local() {
         { "name": "C-back", "at": "10s", "inspect": { "node": "A" }, "expect": { "suspects": [] } }
       ]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 
     // Control: without a client's request, A does not notice the outage.
-    assert_passes(story, &[("script.read", "null"), ("script.A-has-asked.expect.suspects", "[]")]);
+    assert_passes(scenario, &[("script.read", "null"), ("script.A-has-asked.expect.suspects", "[]")]);
 }
 
 /// §4.9, adding a node. X joins the ring of Figure 2 between A and B, and becomes a replica of (F, G], (G, A] and
 /// (A, X]. B, C and D each give up one of these ranges. No other range moves.
 #[test]
 fn section_4_9_a_new_node_takes_one_range_from_each_of_n_successors() {
-    let story = r#"{
+    let scenario = r#"{
       "version": 1,
       "cluster": {
         "nodes": ["A", "B", "C", "D", "E", "F", "G", { "name": "X", "member": false }],
@@ -254,19 +260,19 @@ fn section_4_9_a_new_node_takes_one_range_from_each_of_n_successors() {
       ],
       "expect": [{ "metric": "movement.keys", "equals": 3 }]
     }"#;
-    assert_passes(story, &[]);
+    assert_passes(scenario, &[]);
 }
 
 /// Simulates a scenario with overrides, and asserts that every `expect` in the scenario holds.
 #[track_caller]
-fn assert_passes(story: &str, set: Set<'_>) {
+fn assert_passes(text: &str, set: Set<'_>) {
     let overrides = set.iter().map(|(path, value)| (path.to_string(), value.to_string()));
-    let scenario = Scenario::from_text(story).expect("the story is readable").overrides(overrides);
+    let scenario = Scenario::from_text(text).expect("the story is readable").overrides(overrides);
     let run = scenario.run().expect("the story is a valid scenario");
     assert_eq!(run.status(), Status::Passed, "{}", run.text(120));
 }
 
-/// A ring whose positions are whole degrees, and whose nodes are called A, B, C and so on.
+/// A ring with tokens at whole degrees and nodes named A, B, C and so on.
 struct Circle {
     layout: Layout,
     ring: Ring,
@@ -277,8 +283,9 @@ impl Circle {
     fn new(tokens: &[&[u64]]) -> Circle {
         let node_count = tokens.len() as u32;
         let members: Vec<NodeId> = (0..node_count).map(NodeId).collect();
-        let positions =
-            tokens.iter().map(|degrees| degrees.iter().map(|&at| position_from_degrees(at, 0)).collect::<Vec<u128>>());
+        let positions = tokens
+            .iter()
+            .map(|degrees| degrees.iter().map(|&angle| position_from_degrees(angle, 0)).collect::<Vec<u128>>());
         let layout = Layout::new(Config {
             nodes: vec![NodeSpec { capacity: 1.0, rack: 0, region: 0 }; tokens.len()],
             kind: RingKind::Tokens(members.iter().copied().zip(positions).collect()),
@@ -294,13 +301,13 @@ impl Circle {
         Circle { layout, ring }
     }
 
-    /// The first `length` nodes of the preference list of the key at `degrees`.
+    /// Returns the first `length` nodes of the preference list for the key at `degrees`.
     fn preference_list(&self, degrees: u64, length: usize) -> String {
         let list = self.ring.list(self.layout.segment_of(position_from_degrees(degrees, 0)));
         list[..length].iter().map(|node| char::from(b'A' + node.0 as u8)).collect()
     }
 
-    /// The first node of each key's preference list.
+    /// Returns the first node of each key's preference list.
     fn first_owners(&self, keys: &[u64]) -> String {
         keys.iter().map(|&degrees| self.preference_list(degrees, 1)).collect()
     }

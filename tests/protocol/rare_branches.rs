@@ -1,8 +1,8 @@
-//! Conditions and statements that only an unusual scenario reaches.
+//! Tests branches that only unusual scenarios reach.
 
 use crate::common::{assert_terms, run_text, three_owners};
 
-/// Each read takes 150 ms, so it outlasts the peer timeout, and a further replica is asked.
+/// Each read takes 150 ms, which exceeds the peer timeout, so another replica is queried.
 #[test]
 fn a_partial_read_counts_the_replicas_that_it_asks_after_a_timeout() {
     let file = r#"{ "version": 1, "duration": "10s", "clients": [{ "rate": "30/s", "mix": { "get": 1 } }],
@@ -10,7 +10,7 @@ fn a_partial_read_counts_the_replicas_that_it_asks_after_a_timeout() {
     run_text(file, &[]).must_pass().must_warn(&["late", "stand-ins", "load"]);
 }
 
-/// Half of the multi-gets fail, so their CDF ends there.
+/// Half of the multi-gets fail, so their CDF ends at 0.5.
 #[test]
 fn a_failed_multi_get_is_not_among_the_successes() {
     let file = r#"{ "version": 2, "duration": "4s", "cluster": { "nodes": 3, "replication": { "r": 3, "quorum": "strict" } },
@@ -18,11 +18,11 @@ fn a_failed_multi_get_is_not_among_the_successes() {
       "script": [{ "at": "2s", "crash": "n1" }], "show": { "figures": [{ "name": "cdf", "y": "multi_get.latency" }] } }"#;
     let run = run_text(file, &[]);
     run.folder.ok("plot out --figure cdf -o f.csv");
-    let reached: f64 = run.folder.table("f.csv").last().unwrap()["y"].parse().unwrap();
-    assert!((reached - 0.5).abs() < 0.01, "{reached}");
+    let cdf_end: f64 = run.folder.table("f.csv").last().unwrap()["y"].parse().unwrap();
+    assert!((cdf_end - 0.5).abs() < 0.01, "{cdf_end}");
 }
 
-/// C is down until 3 s, and A keeps a hint for it, which only a step of the script sends.
+/// C is down until 3 s, and A stores a hint for it. With `NO_SCANS`, only a script step delivers the hint.
 const HINTED: &str = r#"{ "at": "0s", "for": "3s", "crash": "C" },
     { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A" } }"#;
 const NO_SCANS: [&str; 3] =
@@ -36,7 +36,7 @@ fn a_hint_that_stays_although_its_owner_is_up_is_a_violation() {
     assert_terms(summary["expect"][0]["because"].as_str().expect("a reason"), &["A", "1 hint", "for C", "up"]);
 }
 
-/// The fault goes on for B. The hint for C is sent a second after its restart, and acknowledged 2 ms later.
+/// B stays down after C restarts. The hint for C is sent 1 s after C's restart and acknowledged 2 ms later.
 #[test]
 fn hints_drain_from_the_restart_of_their_owner() {
     let steps = r#"{ "at": "0s", "crash": ["B", "C"] }, { "at": "3s", "restart": "C" },
@@ -63,7 +63,7 @@ fn a_deleted_value_is_not_lost_with_one_copy_of_its_tombstone() {
     assert_eq!(run_text(&three_owners(steps), &set).metric("lost.writes"), 0.0);
 }
 
-/// One of the replicas is the coordinator itself. The client and each other replica take two messages.
+/// The coordinator is one of the replicas. The client and each other replica account for two messages each.
 #[test]
 fn a_read_asks_as_many_replicas_as_it_is_told_to() {
     let get = three_owners(r#"{ "at": "0s", "client": "c", "get": { "key": "K", "via": "A", "r": 1 } }"#);
@@ -80,7 +80,7 @@ fn a_repair_that_is_ordered_during_another_runs_after_it() {
         let set = [r#"cluster.anti_entropy={"every":"never"}"#, "duration=5s"];
         run_text(&three_owners(&vec![repair; count].join(",")), &set).metric("anti_entropy.rounds")
     };
-    // A repair meets both peers, and then the first one again.
+    // A repair exchanges with both peers, and then with the first one again.
     assert_eq!([1, 2].map(exchanges), [3.0, 6.0]);
 }
 

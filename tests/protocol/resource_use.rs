@@ -1,6 +1,7 @@
-//! Idle time and untouched keys cost almost no time or memory and change no result; long commands can be stopped.
+//! Tests resource use: idle time and untouched keys cost almost no time or memory and do not affect results, and
+//! long-running commands can be interrupted.
 //!
-//! Instructions are counted by `scripts/instructions.sh`.
+//! `scripts/instructions.sh` measures instruction counts.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -20,8 +21,8 @@ const QUIET: &str = r#"{ "version": 1, "duration": "20s",
 type Set<'a> = &'a [(&'a str, &'a str)];
 
 fn scenario(set: Set<'_>) -> Scenario {
-    let whole = Scenario::from_text(QUIET).unwrap();
-    whole.overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
+    let base = Scenario::from_text(QUIET).unwrap();
+    base.overrides(set.iter().map(|(path, value)| (path.to_string(), value.to_string())))
 }
 
 fn run(set: Set<'_>) -> Run {
@@ -43,12 +44,15 @@ fn the_default_timeline_bucket_grows_with_the_duration() {
 
 #[test]
 fn the_memory_estimate_includes_the_timeline_and_the_phi_detector() {
-    let needs = |set: Set<'_>| load_text(QUIET, set).settings[0].needs.clone();
-    assert!(needs(&[("duration", "365d")]).bytes < 200 << 20);
-    let fine = needs(&[("duration", "30d"), ("measure.bucket", "1s")]);
-    assert!(fine.bytes > 2 << 30 && has_terms(&fine.said, &["2592000", "timeline"]), "{fine:?}");
-    // A window of 1000 intervals of four bytes for each pair.
-    let large = needs(&[("duration", "1h"), ("cluster.nodes", "1000"), ("cluster.detector", "phi")]);
+    let estimate = |set: Set<'_>| load_text(QUIET, set).settings[0].needs.clone();
+    assert!(estimate(&[("duration", "365d")]).bytes < 200 << 20);
+    let fine_buckets = estimate(&[("duration", "30d"), ("measure.bucket", "1s")]);
+    assert!(
+        fine_buckets.bytes > 2 << 30 && has_terms(&fine_buckets.said, &["2592000", "timeline"]),
+        "{fine_buckets:?}"
+    );
+    // Each pair of nodes has a window of 1000 four-byte intervals.
+    let large = estimate(&[("duration", "1h"), ("cluster.nodes", "1000"), ("cluster.detector", "phi")]);
     assert!(large.bytes > 4_000_000_000 && large.said.contains("cluster.nodes"), "{large:?}");
 }
 
@@ -61,7 +65,7 @@ fn the_memory_estimate_accepts_large_scenarios_that_fit() {
         bytes(&[("cluster.nodes", "10"), ("clients.app.keys.uniform.count", "3000000"), ("script", &script)])
     };
     assert!(wiped("n1") < 2 << 30 && wiped("all") > 4 << 30, "{} and {}", wiped("n1"), wiped("all"));
-    // Nine million pairs with some twenty intervals of four bytes each.
+    // Nine million pairs with about twenty four-byte intervals each.
     assert!(bytes(&[("cluster.nodes", "3000"), ("cluster.detector", "phi")]) < 4 << 30);
 }
 
@@ -71,12 +75,12 @@ fn the_memory_estimate_accepts_large_scenarios_that_fit() {
 fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
     let text = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "storage": { "read": "1s", "write": "1s" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "100000/s" } }, "keys": { "uniform": { "count": 1000 } } } ] }"#;
-    let place = folder(&[("a.json", text)]);
-    place.exits("run a.json --max-memory 100MiB -o out", 2, &["above --max-memory (100 MiB"]);
-    assert!(!place.join("out/manifest.json").exists());
-    // One seed is one run in progress, however many threads there may be.
-    place.exits("check a.json --as-is --seeds 1 -j 64 --max-memory 100MiB", 2, &["above --max-memory (100 MiB"]);
-    place.exits("run a.json --max-memory 1MiB", 2, &["limit", " 1 MiB"]);
+    let dir = folder(&[("a.json", text)]);
+    dir.exits("run a.json --max-memory 100MiB -o out", 2, &["above --max-memory (100 MiB"]);
+    assert!(!dir.join("out/manifest.json").exists());
+    // A single seed means a single concurrent run, regardless of the thread count.
+    dir.exits("check a.json --as-is --seeds 1 -j 64 --max-memory 100MiB", 2, &["above --max-memory (100 MiB"]);
+    dir.exits("run a.json --max-memory 1MiB", 2, &["limit", " 1 MiB"]);
 }
 
 #[test]
@@ -88,46 +92,49 @@ fn untouched_preloaded_keys_are_stored_lost_and_repaired_like_others() {
     let repair = ("cluster.anti_entropy", r#"{ "every": "2s" }"#);
     assert_eq!(end(&[wipe, repair]).stored_keys, [1000; 3]);
     let repaired = run(&[wipe, repair]);
-    assert_eq!(["max", "end"].map(|it| repaired.metric(&format!("divergent_keys.{it}"))), [Some(1000.0), Some(0.0)]);
+    assert_eq!(
+        ["max", "end"].map(|statistic| repaired.metric(&format!("divergent_keys.{statistic}"))),
+        [Some(1000.0), Some(0.0)]
+    );
 }
 
 #[test]
 fn an_empty_replica_counts_as_divergent_unless_it_is_down() {
-    // Four nodes keep four copies, so the new one owns every key.
+    // With N = 4 on four nodes, every key gains an owner.
     let join = r#"{ "at": "1s", "replicate": { "n": 4 } }"#;
-    let differ = |more: &str| {
-        let script = format!("[{join}{more}]");
+    let divergent_keys = |extra_steps: &str| {
+        let script = format!("[{join}{extra_steps}]");
         run(&[("cluster.nodes", "4"), ("script", &script)]).metric("divergent_keys.end").unwrap()
     };
     let without_n1 = end(&[("cluster.nodes", "4")]).stored_keys[0] as f64;
-    assert_eq!(differ(""), 1000.0);
-    assert_eq!(differ(r#", { "at": "5s", "crash": { "nodes": "n1" } }"#), without_n1);
-    assert_eq!(differ(r#", { "at": "5s", "for": "1s", "crash": { "nodes": "n1" } }"#), 1000.0);
+    assert_eq!(divergent_keys(""), 1000.0);
+    assert_eq!(divergent_keys(r#", { "at": "5s", "crash": { "nodes": "n1" } }"#), without_n1);
+    assert_eq!(divergent_keys(r#", { "at": "5s", "for": "1s", "crash": { "nodes": "n1" } }"#), 1000.0);
 }
 
 const PINGS: (&str, &str) = ("cluster.detector", r#"{ "ping": { "every": "1s", "timeout": "1s", "failures": 3 } }"#);
 
 fn probes(set: Set<'_>) -> u64 {
-    let (config, mut nobody) = (config(QUIET, set, 1), []);
-    let mut simulation = cluster::Simulation::new(&config, &mut nobody);
+    let (config, mut observers) = (config(QUIET, set, 1), []);
+    let mut simulation = cluster::Simulation::new(&config, &mut observers);
     simulation.simulate();
     simulation.traffic().leg(Leg::Probe).messages
 }
 
 #[test]
 fn pings_on_fault_free_links_are_counted_without_being_simulated() {
-    // 20 rounds of 3 nodes, each with 2 pings and their answers.
+    // 20 rounds of 3 nodes, each with 2 pings and 2 responses.
     let lossy = ("network.loss", "0.000000001");
     for set in [&[PINGS][..], &[PINGS, lossy]] {
         assert_eq!(probes(set), 240);
     }
-    let across = |loss| {
-        let apart = [("cluster.nodes", "6"), ("cluster.racks", "4"), ("cluster.regions", r#"["a", "b"]"#)];
-        let set = [&apart[..], &[PINGS, ("network.between_regions", "1ms"), ("network.loss", loss)]].concat();
-        end(&set).nodes.iter().map(|it| [it.bytes_across_regions, it.bytes_across_racks]).collect::<Vec<_>>()
+    let cross_traffic = |loss| {
+        let topology = [("cluster.nodes", "6"), ("cluster.racks", "4"), ("cluster.regions", r#"["a", "b"]"#)];
+        let set = [&topology[..], &[PINGS, ("network.between_regions", "1ms"), ("network.loss", loss)]].concat();
+        end(&set).nodes.iter().map(|stats| [stats.bytes_across_regions, stats.bytes_across_racks]).collect::<Vec<_>>()
     };
-    assert_eq!(across("0"), across(lossy.1));
-    assert!(across("0").concat().iter().all(|bytes| *bytes > 0));
+    assert_eq!(cross_traffic("0"), cross_traffic(lossy.1));
+    assert!(cross_traffic("0").concat().iter().all(|bytes| *bytes > 0));
     let [none, quiescent, real] = [&[][..], &[PINGS], &[PINGS, lossy]].map(|set| end(set).events);
     assert_eq!(quiescent - none, 60, "the rounds alone");
     assert!(real - quiescent >= 238);
@@ -142,19 +149,19 @@ fn until_settled_ends_the_run_once_no_background_work_is_left() {
     assert_eq!(ended_at(&[]), 25.0);
     assert_eq!(ended_at(&[("measure.until_settled", "false")]), 620.0);
     assert_eq!(ended_at(&[("script", r#"[{ "at": "1s", "crash": { "nodes": "n2" } }]"#)]), 620.0);
-    // Looks come 5, 10, 15, 20, 25, 31.25, 39.06 and 48.83 s after the load, and the tombstone goes at 61 s.
+    // The run checks at 5, 10, 15, 20, 25, 31.25, 39.06 and 48.83 s after the load ends. The tombstone expires at 61 s.
     let delete = ("script", r#"[{ "at": "1s", "client": "a", "delete": { "key": "k1" } }]"#);
-    let waited = ended_at(&[delete, ("cluster.deletes", r#"{ "tombstone": { "keep": "60s" } }"#)]);
-    assert!((waited - 68.83).abs() < 0.01, "{waited}");
-    // Replicas that differ are waited for only if something repairs them.
+    let end_secs = ended_at(&[delete, ("cluster.deletes", r#"{ "tombstone": { "keep": "60s" } }"#)]);
+    assert!((end_secs - 68.83).abs() < 0.01, "{end_secs}");
+    // The run waits for divergent replicas only if a mechanism repairs them.
     let wipe = ("script", r#"[{ "at": "19s", "wipe": { "nodes": "n2" } }]"#);
     assert_eq!(ended_at(&[wipe]), 25.0);
-    let slowly = [wipe, ("cluster.anti_entropy", r#"{ "every": "200s" }"#), ("settle", "10min")];
-    assert!((25.1..620.0).contains(&ended_at(&slowly)));
-    assert_eq!(end(&[&slowly[..], &[("measure.until_settled", "true")]].concat()).stored_keys, [1000; 3]);
+    let slow_repair = [wipe, ("cluster.anti_entropy", r#"{ "every": "200s" }"#), ("settle", "10min")];
+    assert!((25.1..620.0).contains(&ended_at(&slow_repair)));
+    assert_eq!(end(&[&slow_repair[..], &[("measure.until_settled", "true")]].concat()).stored_keys, [1000; 3]);
 }
 
-/// One thread, which counts the work that it is given and stops after so many reports of a shrink.
+/// A single-threaded host that counts calls to `catch` and requests a stop after four shrink progress reports.
 #[derive(Default)]
 struct Impatient {
     caught: AtomicU32,
@@ -178,7 +185,7 @@ impl Host for Impatient {
     }
 }
 
-/// Every seed loses writes.
+/// Returns a scenario that loses writes with every seed.
 fn losing(host: &Arc<Impatient>) -> Scenario {
     let set = [
         ("clients.app.arrival.open.rate", "5/s"),
@@ -205,15 +212,15 @@ fn a_fail_fast_check_runs_no_seed_after_the_first_failure() {
 
 #[test]
 fn an_interrupted_shrink_writes_the_smallest_so_far() {
-    let (place, host) = (folder(&[]), Arc::default());
-    let stopped = losing(&host).shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
+    let (dir, host) = (folder(&[]), Arc::default());
+    let stopped = losing(&host).shrink_into(&ShrinkOptions::default(), Some(&dir.join("a.json")), false);
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
     assert!(host.reports.load(Relaxed) < 10, "the next batch with a new candidate ends the search");
-    assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
-    place.ok("run a.json -o out");
+    assert_eq!(dir.json("a.json")["expect"][0]["must"], "break");
+    dir.ok("run a.json -o out");
 }
 
-/// Stops when a search has reported so many runs or seeds, and keeps what it is told.
+/// A host that requests a stop once a search has reported `limit` runs or seeds, and stores the interim report.
 #[derive(Default)]
 struct StopsAfter {
     most: u32,
@@ -243,19 +250,19 @@ impl Host for StopsAfter {
     }
 }
 
-/// 100,000 operations are over 500 slices of events, each followed by a poll.
+/// 100,000 operations take more than 500 slices of events, and the host is polled after each slice.
 #[test]
 #[ignore = "slow"]
 fn an_interrupted_shrink_does_not_finish_a_long_run_and_still_writes_a_file_that_fails() {
-    let (place, host) = (folder(&[]), Arc::new(StopsAfter { most: 1, ..StopsAfter::default() }));
+    let (dir, host) = (folder(&[]), Arc::new(StopsAfter { most: 1, ..StopsAfter::default() }));
     let long = losing(&Arc::default()).set("clients.app.arrival.open.rate", "5000/s").unwrap().host(host.clone());
-    let stopped = long.shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
+    let stopped = long.shrink_into(&ShrinkOptions::default(), Some(&dir.join("a.json")), false);
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
     assert!(host.polls_after_stop.load(Relaxed) < 250, "{:?}", host.polls_after_stop);
     let verdict = host.said.get().unwrap().lines().next().expect("it reports a verdict");
     assert_terms(verdict, &["no_lost_acknowledged_writes", "still", "violated"]);
-    assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
-    place.ok("run a.json -o out");
+    assert_eq!(dir.json("a.json")["expect"][0]["must"], "break");
+    dir.ok("run a.json -o out");
 }
 
 #[test]
@@ -263,10 +270,10 @@ fn a_shrink_whose_budget_ends_early_keeps_a_large_scenario_whose_metric_has_no_f
     let endless = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 },
       "clients": [ { "rate": "1000/s", "timeout": "1min" } ], "script": [ { "at": "1900ms", "pause": "all" } ],
       "expect": [ "get.latency.max < 50ms" ] }"#;
-    let place = folder(&[("a.json", endless)]);
-    let said = String::from_utf8(place.command("shrink a.json --budget 1 -o b.json").output().unwrap().stderr).unwrap();
-    assert_terms(&said, &["budget", "used up", "too many"]);
-    assert_eq!(place.command("run b.json -o out").output().unwrap().status.code(), Some(1));
+    let dir = folder(&[("a.json", endless)]);
+    let stderr = String::from_utf8(dir.command("shrink a.json --budget 1 -o b.json").output().unwrap().stderr).unwrap();
+    assert_terms(&stderr, &["budget", "used up", "too many"]);
+    assert_eq!(dir.command("run b.json -o out").output().unwrap().status.code(), Some(1));
 }
 
 #[test]
@@ -274,10 +281,10 @@ fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left()
     let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
     let stopped = losing(&Arc::default()).host(host.clone()).check();
     assert!(matches!(stopped, Err(Error::Interrupted(_))));
-    let said: Vec<_> = host.said.get().unwrap().lines().collect();
-    assert!(said[0].starts_with("seed 1: no_lost_acknowledged_writes") && said[0].contains("--seed 1 "), "{said:?}");
-    assert_eq!(said.len(), 4, "{said:?}");
-    assert_terms(said[3], &["5 seeds", "5 failing", "--seeds 6..1000"]);
+    let lines: Vec<_> = host.said.get().unwrap().lines().collect();
+    assert!(lines[0].starts_with("seed 1: no_lost_acknowledged_writes") && lines[0].contains("--seed 1 "), "{lines:?}");
+    assert_eq!(lines.len(), 4, "{lines:?}");
+    assert_terms(lines[3], &["5 seeds", "5 failing", "--seeds 6..1000"]);
 
     let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
     assert!(losing(&Arc::default()).seeds(6..=1000).host(host.clone()).check().is_err());
@@ -292,6 +299,6 @@ fn a_report_has_no_more_points_than_its_zoom_can_show() {
     folder.ok("report out -o a.html");
     let page = folder.read("a.html");
     let lines = page.split("data-points='").skip(1).map(|rest| rest.split('\'').next().unwrap().split("],[").count());
-    // Of 30,000 points, at most four stay for each quarter of 800 pixels.
+    // Of 30,000 points, at most four are kept per quarter pixel, at a width of 800 pixels.
     assert!((1_000..=12_800).contains(&lines.max().unwrap()));
 }

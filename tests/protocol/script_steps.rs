@@ -1,4 +1,4 @@
-//! Steps of a script and injected faults: when they run, whether they take effect, and the notice if they do not.
+//! Tests when script steps and injected faults run, whether they take effect, and the notice given if they do not.
 
 use crate::common::{copy_of, run_file, run_text, three_owners};
 
@@ -36,11 +36,11 @@ fn a_script_step_with_little_or_no_effect_gets_a_notice() {
 
 #[test]
 fn a_script_runs_to_its_last_step_after_a_long_crash_or_wait() {
-    let place = copy_of(&["headlines"]);
+    let dir = copy_of(&["headlines"]);
     let quiet = "--set cluster.membership.gossip_every=1h --set cluster.hints=off --set cluster.anti_entropy=off --set cluster.detector=perfect";
     for (set, seconds) in [("down.for=2h", 7_202.0), ("down.for=11d", 950_402.0), ("read.plus=3h", 18_001.0)] {
-        place.ok(&format!("run after.json {quiet} --set script.{set} -o {set}"));
-        let summary = place.json(format!("{set}/summary.json").as_str());
+        dir.ok(&format!("run after.json {quiet} --set script.{set} -o {set}"));
+        let summary = dir.json(format!("{set}/summary.json").as_str());
         assert_eq!((summary["virtual_ms"].as_f64().unwrap() / 1e3).floor(), seconds, "{set}");
         assert_eq!(summary["metrics"]["get.count"], 1, "{set}");
     }
@@ -48,11 +48,11 @@ fn a_script_runs_to_its_last_step_after_a_long_crash_or_wait() {
 
 #[test]
 fn a_fault_without_an_end_has_a_window_until_the_load_ends() {
-    let place = copy_of(&["headlines"]);
+    let dir = copy_of(&["headlines"]);
     for fault in [r#""crash":{"nodes":"n2"}"#, r#""pause":{"nodes":"n2"}"#] {
         let script = format!(r#"script=[{{"name":"down","at":"1s",{fault}}}]"#);
         let rate = r#"expect=[{"metric":"ops.rate","window":"down","close_to":"500/s","within":"10%"}]"#;
-        place.ok(&format!("run down-for-good.json --set settle=5s --set {script} --set {rate}"));
+        dir.ok(&format!("run down-for-good.json --set settle=5s --set {script} --set {rate}"));
     }
 }
 
@@ -69,9 +69,10 @@ fn clock_skew_has_an_effect_only_if_the_skewed_clock_assigns_timestamps() {
 
 #[test]
 fn random_crashes_skipped_because_of_down_at_once_get_a_notice() {
-    let chaos = |most: u32| {
+    let chaos = |down_at_once: u32| {
         let crash = r#"{"every": "300ms", "for": "2500ms"}"#;
-        let chaos = format!(r#"chaos={{"present": 1, "down_at_once": {most}, "crash": {crash}, "pause": "off"}}"#);
+        let chaos =
+            format!(r#"chaos={{"present": 1, "down_at_once": {down_at_once}, "crash": {crash}, "pause": "off"}}"#);
         run_file("hints/hints-none-replaced", &["script=null", &chaos])
     };
     chaos(1).must_warn(&["chaos.down_at_once:", "skipped", "above 1"]);
@@ -83,12 +84,12 @@ fn a_fault_that_leaves_a_client_no_coordinator_has_had_an_effect() {
     let folder = copy_of(&["steps"]);
     let cut = r#"--set script=[{"at":"1s","for":"1s","cut":{"between":["clients","all"]}}]"#;
     for options in ["", cut] {
-        let screen = folder.exits(&format!("run allcrash.json --seed 2 {options}"), 0, &["failed"]);
-        assert!(!screen.contains("no effect"), "{screen}");
+        let output = folder.exits(&format!("run allcrash.json --seed 2 {options}"), 0, &["failed"]);
+        assert!(!output.contains("no effect"), "{output}");
     }
 }
 
-/// The first get keeps the CPU busy beyond the restart. The second one takes as long as on an idle node.
+/// The first get would keep the CPU busy past the restart. The second must take as long as on an idle node.
 #[test]
 fn a_crash_empties_the_queue_of_the_cpu() {
     let get = |at: &str| {
@@ -104,7 +105,7 @@ fn a_crash_empties_the_queue_of_the_cpu() {
     assert_eq!(latency(&[&get("0ms"), crash, &get("30ms")]), latency(&[&get("30ms")]));
 }
 
-/// No scan falls between the end of the hint's lifetime and the return of its owner.
+/// No scan runs between the hint's expiry and the owner's restart.
 #[test]
 fn a_hint_that_is_older_than_tombstones_is_not_sent_to_a_node_that_returns() {
     let steps = r#"{ "at": "0s", "for": "3s", "crash": "C" }, { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A" } }"#;

@@ -1,5 +1,5 @@
-//! Runs of different seeds are statistically independent, which every confidence interval over seeds assumes. The tests
-//! of `kernel::rng` cover single draws.
+//! Tests that runs with different seeds are statistically independent, as every confidence interval over seeds assumes.
+//! The `kernel::rng` tests cover individual samples.
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
@@ -11,8 +11,8 @@ use crate::common::{config_of, load_text};
 const SEEDS: u64 = 32;
 const OPERATIONS: usize = 4096;
 
-/// Four replicas, four copies, one operation at a time: a permutation of the names of its messages leaves the set of
-/// latencies nearly as it was.
+/// Four nodes, N = 4 and one operation at a time, so that permuting the message IDs leaves the set of latencies almost
+/// unchanged.
 const SCENARIO: &str = r#"{
   "version": 1, "about": "Four replicas, four copies, one session: delays are all that seeds differ in.", "duration": "1000s",
   "cluster": { "nodes": ["A", "B", "C", "D", { "name": "proxy", "capacity": 0 }],
@@ -40,17 +40,17 @@ impl Observer for Latencies {
     }
 }
 
-/// Nanoseconds that each operation took, in order, by seed.
+/// Returns, for each seed, the latency of each operation in nanoseconds, in order.
 fn latencies() -> Vec<Vec<u64>> {
     let loaded = load_text(SCENARIO, &[]);
-    let of = |seed| {
+    let run_seed = |seed| {
         let config = config_of(&loaded, 0, seed);
         let mut latencies = Latencies::default();
         cluster::run(&config, &mut [&mut latencies]);
         assert_eq!(latencies.0.len(), OPERATIONS);
         latencies.0
     };
-    (1..=SEEDS).map(of).collect()
+    (1..=SEEDS).map(run_seed).collect()
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn runs_of_different_seeds_are_statistically_independent() {
     sums.dedup();
     assert_eq!(sums.len() as u64, SEEDS, "each seed has a mean of its own");
 
-    // Centred and scaled to variance 1, so that a sum of products over its root is a standard normal number.
+    // Standardize to mean 0 and variance 1, so that a sum of n products divided by √n is standard normal.
     let scaled: Vec<Vec<f64>> = runs
         .iter()
         .map(|run| {
@@ -73,12 +73,12 @@ fn runs_of_different_seeds_are_statistically_independent() {
         })
         .collect();
     let (mut worst, mut squares, mut pairs) = (0.0f64, 0.0, 0.0);
-    for one in 0..runs.len() {
-        for other in 0..one {
-            // Operations of one number, and of numbers that differ in the lowest bits: a poor key makes one run of
-            // the other by exchanging such.
+    for i in 0..runs.len() {
+        for j in 0..i {
+            // Compare operations with equal indices, and with indices that differ in the low bits: with a weak RNG key,
+            // one run would be the other with such operations swapped.
             for bits in 0..16 {
-                let product = |at: usize| scaled[one][at] * scaled[other][at ^ bits];
+                let product = |op: usize| scaled[i][op] * scaled[j][op ^ bits];
                 let correlation = (0..OPERATIONS).map(product).sum::<f64>() / (OPERATIONS as f64).sqrt();
                 worst = worst.max(correlation.abs());
                 squares += correlation * correlation;
@@ -86,8 +86,11 @@ fn runs_of_different_seeds_are_statistically_independent() {
             }
         }
     }
-    // One of 7 936 normal numbers is above 5 with a chance of 0.5 %.
+    // The probability that any of 7,936 standard normal values exceeds 5 in magnitude is 0.5 %.
     assert!(worst < 5.0, "two runs are correlated: {worst} standard deviations");
-    let spread = squares / pairs;
-    assert!((spread - 1.0).abs() < 4.5 * (2.0f64 / pairs).sqrt(), "the variance of the correlations is {spread}");
+    let mean_square = squares / pairs;
+    assert!(
+        (mean_square - 1.0).abs() < 4.5 * (2.0f64 / pairs).sqrt(),
+        "the variance of the correlations is {mean_square}"
+    );
 }

@@ -1,8 +1,8 @@
-//! The capacity of a cluster: throughput saturates, and an overload in any phase of a run gets a notice.
+//! Tests cluster capacity: throughput saturates, and overload in any phase of a run produces a notice.
 
 use crate::common::{Invocation, assert_terms, has_term, run_file, run_text, scenario_text, summary_notices_of_kind};
 
-/// One disk that takes a millisecond for each of 2,000 gets a second.
+/// One disk with a service time of 1 ms, offered 2,000 gets per second.
 const SATURATED: &str = r#"{ "version": 1, "warmup": "100ms", "duration": "500ms",
   "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1 }, "storage": { "read": "1ms", "write": "1ms", "workers": 1 } },
   "clients": [ { "name": "u", "count": 5, "arrival": { "open": { "rate": "2000/s", "spacing": "even" } }, "mix": { "get": 1 } } ],
@@ -10,29 +10,29 @@ const SATURATED: &str = r#"{ "version": 1, "warmup": "100ms", "duration": "500ms
 
 #[test]
 fn throughput_counts_the_operations_that_complete_in_the_window() {
-    let answer = Invocation::of("run x.json --history --out out", SATURATED, &[]);
-    assert_eq!([answer.must_pass().metric("ops.rate_per_s"), answer.metric("ops.success")], [2_000.0, 1.0]);
-    let history = answer.folder.read("out/history.jsonl");
+    let run = Invocation::of("run x.json --history --out out", SATURATED, &[]);
+    assert_eq!([run.must_pass().metric("ops.rate_per_s"), run.metric("ops.success")], [2_000.0, 1.0]);
+    let history = run.folder.read("out/history.jsonl");
     let events = history.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("an event"));
     let returns = events.filter(|event| event["event"] == "return").filter_map(|event| event["at_ns"].as_u64());
-    let completed = returns.filter(|at| (100_000_000..500_000_000).contains(at)).count() as f64;
+    let completed = returns.filter(|time_ns| (100_000_000..500_000_000).contains(time_ns)).count() as f64;
     assert!((399.0..=401.0).contains(&completed), "{completed}");
     for column in ["ops.goodput_per_s", "get.throughput_per_s", "ops.throughput_per_s"] {
-        assert!((answer.metric(column) - completed / 0.4).abs() < 1e-6, "{column}: {}", answer.metric(column));
+        assert!((run.metric(column) - completed / 0.4).abs() < 1e-6, "{column}: {}", run.metric(column));
     }
 }
 
 #[test]
 fn an_update_counts_as_one_operation_in_the_throughput() {
-    let answer = run_text(SATURATED, &[r#"clients.u.mix={ "update": 1 }"#, "clients.u.arrival.open.rate=800/s"]);
+    let run = run_text(SATURATED, &[r#"clients.u.mix={ "update": 1 }"#, "clients.u.arrival.open.rate=800/s"]);
     let [ops, update, get] =
-        ["ops", "update", "get"].map(|op| answer.must_pass().metric(&format!("{op}.throughput_per_s")));
+        ["ops", "update", "get"].map(|op| run.must_pass().metric(&format!("{op}.throughput_per_s")));
     assert!(ops == update && (get + update - 1_000.0).abs() <= 5.0, "{ops} {update} {get}");
 }
 
-/// What is said before a run of three nodes with four workers each, at 20,000 operations a second.
+/// Briefly runs three nodes with four workers each at 20,000 operations per second, to obtain the load prediction.
 fn outlook(set: &[&str]) -> Invocation {
-    let three = [
+    let three_nodes = [
         "cluster.nodes=3",
         "cluster.storage.workers=4",
         "cluster.storage.workers_per=node",
@@ -40,7 +40,7 @@ fn outlook(set: &[&str]) -> Invocation {
         "duration=100ms",
     ];
     let few_keys = "clients.app.keys.uniform.count=100";
-    run_text(&scenario_text("load/how-many-nodes"), &[&three, &[few_keys][..], set].concat())
+    run_text(&scenario_text("load/how-many-nodes"), &[&three_nodes, &[few_keys][..], set].concat())
 }
 
 /// The key under which a summary lists the notices that predict an overload.
@@ -55,7 +55,7 @@ fn predicted_overload(run: &Invocation) -> String {
     notices.remove(0)
 }
 
-/// A get takes 2 × 0.3 ms and a put 0.1 ms at each node that runs: 0.51 ms of 12 disks' time, or 0.48 ms of 8.
+/// A get takes 2 × 0.3 ms, and a put 0.1 ms on each live node: a mean of 0.51 ms over 12 disks, or 0.48 ms over 8.
 #[test]
 fn the_overload_notice_uses_the_busiest_phase_of_the_run() {
     assert_terms(&predicted_overload(&outlook(&[])), &["n2", "down", "120%", "disks", "20000", "16667"]);
@@ -95,10 +95,10 @@ fn a_collapse_below_capacity_is_attributed_to_stand_ins() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
     let extra_load = "added to the load";
     collapsed.must_say(extra_load);
-    let cured = run_file(
+    let strict = run_file(
         "load/collapse-below-capacity",
         &["duration=30s", "measure.judge=false", "cluster.replication.quorum=strict"],
     );
-    assert!(!cured.says(extra_load), "{}", cured.screen);
-    assert!(collapsed.metric("ops.success") < 0.5 && cured.metric("ops.success") > 0.99);
+    assert!(!strict.says(extra_load), "{}", strict.screen);
+    assert!(collapsed.metric("ops.success") < 0.5 && strict.metric("ops.success") > 0.99);
 }

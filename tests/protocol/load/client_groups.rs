@@ -1,16 +1,16 @@
-//! Identical client groups behave as independent processes.
+//! Tests that identical client groups behave like independent processes.
 
 use serde_json::{Value as Json, json};
 
 use super::{fixture, passes};
 
 fn copies(count: usize, group: &Json) -> Json {
-    let named = |number| {
+    let numbered_group = |number| {
         let mut group = group.clone();
         group["name"] = json!(format!("p{number}"));
         group
     };
-    (0..count).map(named).collect()
+    (0..count).map(numbered_group).collect()
 }
 
 #[test]
@@ -22,7 +22,7 @@ fn each_client_group_starts_at_a_different_coordinator() {
     for regions in [json!(["a"]), json!(["a", "b"])] {
         for pick in ["sticky", "in_turn"] {
             let group = json!({ "operations": 1, "arrival": "closed", "mix": { "get": 1 }, "routing": { "load_balancer": { "pick": pick } } });
-            // Two regions of two nodes catch a count that ignores regions.
+            // Two regions of two nodes each expose a counter that ignores regions.
             let nodes = if regions[1].is_null() { 6 } else { 4 };
             scenario["cluster"] = json!({ "nodes": nodes, "regions": regions });
             scenario["clients"] = copies(nodes, &group);
@@ -31,7 +31,7 @@ fn each_client_group_starts_at_a_different_coordinator() {
     }
 }
 
-/// Twenty reads of 1 ms that arrive together wait 9.5 ms on average. Spread over a second they hardly meet.
+/// Twenty simultaneous 1 ms reads wait 9.5 ms on average. Spread over a second, they rarely overlap.
 #[test]
 fn paced_groups_do_not_send_in_the_same_instant() {
     let paced = |arrival: Json| {
@@ -71,12 +71,12 @@ fn a_client_group_added_last_keeps_other_arrivals_and_one_added_first_does_not()
     let extra =
         json!({ "name": "extra", "key_prefix": "x", "mix": { "put": 1 }, "arrival": { "open": { "rate": "90/s" } } });
     let app = scenario["clients"][0].clone();
-    let [alone, behind, in_front] = [json!([app]), json!([app, extra]), json!([extra, app])].map(|clients| {
+    let [alone, added_last, added_first] = [json!([app]), json!([app, extra]), json!([extra, app])].map(|clients| {
         scenario["clients"] = clients;
         passes(&scenario)["metrics"]["get.count"].as_f64().unwrap()
     });
-    assert_eq!(behind, alone);
-    assert_ne!(in_front, alone);
+    assert_eq!(added_last, alone);
+    assert_ne!(added_first, alone);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Requests in flight at a node that crashes.
+//! Tests requests that are in flight at a node when it crashes.
 
 use serde_json::{Value as Json, json};
 
@@ -22,7 +22,8 @@ fn requests_in_flight_fail_at_a_crash_without_a_timeout_in_each_store() {
     }
 }
 
-/// A request leaves at 0 s, reaches `n1` after 10 ms, and would be answered after 120 ms. Its timeout is 2 s.
+/// Builds a scenario with one request, which is sent at 0 s, reaches `n1` at 10 ms, and would complete at 120 ms. Its
+/// timeout is 2 s.
 fn one_request(kind: &str, crash_at: &str) -> Json {
     json!({
         "version": 1, "duration": "900ms", "settle": "5s",
@@ -40,7 +41,7 @@ fn one_request(kind: &str, crash_at: &str) -> Json {
     })
 }
 
-/// Whether the one operation succeeds, and its latency in whole milliseconds.
+/// Returns whether the only operation succeeded, and its latency in whole milliseconds.
 fn fate(scenario: &Json) -> (bool, f64) {
     passes(scenario);
     let [count, success, latency] = numbers(scenario, ["ops.count", "ops.success", "ops.latency.mean"]);
@@ -84,12 +85,12 @@ fn the_python_driver_sends_every_request_again_and_the_java_drivers_only_idempot
         ("java-3", "never", [fails, fails]),
         ("java-4", "1s", [is_resent, fails]),
     ] {
-        let fates = ["get", "put"].map(|kind| {
+        let outcomes = ["get", "put"].map(|kind| {
             let mut scenario = one_request(kind, "50ms");
             scenario["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": driver } });
             scenario["clients"][0]["hedge"] = hedge.into();
             fate(&scenario)
         });
-        assert_eq!(fates, expected, "{driver}, {hedge}");
+        assert_eq!(outcomes, expected, "{driver}, {hedge}");
     }
 }

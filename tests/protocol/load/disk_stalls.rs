@@ -1,4 +1,4 @@
-//! Disks that change their speed during an access, and busy time that a window cuts.
+//! Tests disks whose speed changes during an access, and busy time that spans a window boundary.
 
 use serde_json::{Value as Json, json};
 
@@ -14,27 +14,27 @@ fn a_window_counts_only_its_own_part_of_a_disk_operation_towards_utilization() {
     passes(&fixture("a-window-cuts-an-access"));
 }
 
-/// One node gets a read at the start of each second, which takes 500 ms.
+/// Returns a scenario in which one node receives a 500 ms read at the start of each second.
 fn one_read_a_second() -> Json {
     let mut scenario = fixture("a-window-cuts-an-access");
     scenario["expect"] = json!([]);
     scenario
 }
 
-fn slow(at: &str, lasts: &str, factor: u32) -> Json {
-    json!({ "at": at, "for": lasts, "slow": { "nodes": "n1", "storage": factor } })
+fn slow(at: &str, duration: &str, factor: u32) -> Json {
+    json!({ "at": at, "for": duration, "slow": { "nodes": "n1", "storage": factor } })
 }
 
 #[test]
 fn a_disk_operation_in_progress_continues_at_the_new_speed_when_the_disk_slows() {
     let pause = json!({ "at": "4050ms", "for": "300ms", "pause": { "nodes": "n1" } });
     for (script, expected) in [
-        // 200 ms at a quarter of the speed do the work of 50.
+        // 200 ms at quarter speed do 50 ms of work.
         (vec![slow("4100ms", "200ms", 4)], 650.0),
         (vec![slow("3900ms", "300ms", 4)], 650.0),
-        // 100 ms each at a half, a tenth and a fifth do the work of 80.
+        // 100 ms each at 1/2, 1/10 and 1/5 speed do 80 ms of work.
         (vec![slow("4100ms", "200ms", 2), slow("4200ms", "200ms", 5)], 720.0),
-        // The disk goes on while the process is paused.
+        // The disk keeps working while the process is paused.
         (vec![pause, slow("4100ms", "200ms", 4)], 650.0),
     ] {
         for storage in [json!({ "read": "500ms" }), json!({ "read": "100ms", "throughput": "2.5kB/s" })] {
@@ -63,11 +63,11 @@ fn cpu_bandwidth_and_admission_utilization_are_split_between_windows() {
         scenario["clients"][0]["value_size"] = "1kB".into();
         scenario["cluster"][field] = value;
         if field == "cpu" {
-            // A get is one request to coordinate, and one to read.
+            // A get uses the CPU twice: once to coordinate and once to read.
             scenario["cluster"]["cpu"] = "250ms".into();
         }
-        let [share] = numbers(&scenario, [metric]);
-        assert!((share - 0.5).abs() < 1e-6, "{metric}: {share}");
+        let [utilization] = numbers(&scenario, [metric]);
+        assert!((utilization - 0.5).abs() < 1e-6, "{metric}: {utilization}");
     }
 }
 
@@ -76,6 +76,6 @@ fn a_disk_operation_stops_counting_towards_utilization_at_a_crash() {
     let mut scenario = one_read_a_second();
     scenario["script"] = json!([{ "at": "4100ms", "for": "100ms", "crash": { "nodes": "n1" } }]);
     scenario["windows"]["part"] = json!({ "from": "4s", "to": "5s" });
-    let [share] = numbers(&scenario, ["storage.utilization in part"]);
-    assert!((share - 0.1).abs() < 1e-6, "{share}");
+    let [utilization] = numbers(&scenario, ["storage.utilization in part"]);
+    assert!((utilization - 0.1).abs() < 1e-6, "{utilization}");
 }

@@ -1,4 +1,4 @@
-//! Client groups, their rates and connections; capacity, worker pools, stalls, throttles and changes of N. The
+//! Tests client groups, rates, connections, capacity, worker pools, disk stalls, throttles and changes of N. The
 //! scenarios are in `tests/data/load`.
 
 mod capacity;
@@ -18,7 +18,7 @@ fn fixture(name: &str) -> Json {
     read_json(root().join(format!("tests/data/load/{name}.json")))
 }
 
-/// Runs a scenario whose expectations must pass, and returns its summary.
+/// Runs a scenario, asserts that its expectations pass, and returns its summary.
 #[track_caller]
 fn passes(scenario: &Json) -> Json {
     let folder = folder(&[("s.json", &scenario.to_string())]);
@@ -27,7 +27,7 @@ fn passes(scenario: &Json) -> Json {
     folder.json("out/summary.json")
 }
 
-/// Numbers of one run, such as `"get.latency.p99 in during"`.
+/// Runs a scenario and returns the named metrics, such as `"get.latency.p99 in during"`.
 #[track_caller]
 fn numbers<const N: usize>(scenario: &Json, names: [&str; N]) -> [f64; N] {
     let mut scenario = scenario.clone();

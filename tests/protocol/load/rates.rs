@@ -1,4 +1,4 @@
-//! Rates are over the time in which clients were active.
+//! Tests that rates are computed over the time in which clients were active.
 
 use serde_json::{Value as Json, json};
 
@@ -38,7 +38,7 @@ fn rates_use_each_groups_active_time_and_count_overlapping_time_once() {
     passes(&scenario);
 }
 
-/// One worker serves 500 reads of 2 ms in a second.
+/// One worker serves 500 reads of 2 ms per second.
 #[test]
 fn a_backlog_lowers_the_completed_throughput_but_not_the_offered_request_rate() {
     for (limit, value) in [("stop", json!("400ms")), ("operations", json!(100))] {

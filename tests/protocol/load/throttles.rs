@@ -1,4 +1,4 @@
-//! A throttle that has no effect, because all data fits into the first batch, gets a notice.
+//! Tests the notice for a throttle that has no effect because all data fits in the first batch.
 
 use serde_json::{Value as Json, json};
 
@@ -15,17 +15,17 @@ fn has_notice(scenario: &Json, terms: &[&str]) -> bool {
 fn a_transfer_too_small_to_be_throttled_gets_a_notice() {
     let mut scenario = fixture("small-throttle");
     assert!(has_notice(&scenario, &["`batch`", TOO_LARGE, "`cluster.transfer.throttle`"]));
-    // A seventh of 1,500 copies of 1 kB takes 12 s from six sources at 3 kB/s, less one batch.
+    // A seventh of 1,500 replicas of 1 kB takes 12 s from six sources at 3 kB/s, minus one batch.
     scenario["cluster"]["transfer"]["batch"] = json!("2kB");
     scenario["expect"] = json!([{ "metric": "movement.time", "above": "11s" }]);
     assert!(!has_notice(&scenario, &[TOO_LARGE]));
 }
 
-/// A node misses one value, which is worth 100 s or 0.1 s of the throttle.
+/// A node misses one value, which takes 100 s or 0.1 s at the throttled rate.
 #[test]
 fn a_value_too_large_for_the_hint_or_repair_throttle_gets_a_notice() {
     for mechanism in ["hints", "anti_entropy"] {
-        for (size, escapes) in [("100kB", true), ("100B", false)] {
+        for (size, bypasses_throttle) in [("100kB", true), ("100B", false)] {
             let mut scenario = json!({
                 "version": 1, "duration": "60s",
                 "cluster": { "nodes": 4, "hints": "off", "anti_entropy": "off" },
@@ -41,7 +41,7 @@ fn a_value_too_large_for_the_hint_or_repair_throttle_gets_a_notice() {
             });
             scenario["cluster"][mechanism] = json!({ "throttle": "1kB/s" });
             let field = format!("`cluster.{mechanism}.throttle`");
-            assert_eq!(has_notice(&scenario, &["values", TOO_LARGE, &field]), escapes, "{mechanism}, {size}");
+            assert_eq!(has_notice(&scenario, &["values", TOO_LARGE, &field]), bypasses_throttle, "{mechanism}, {size}");
         }
     }
 }

@@ -1,24 +1,27 @@
-//! Separate worker pools for reads and writes.
+//! Tests separate worker pools for reads and writes.
 
 use serde_json::{Value as Json, json};
 
 use super::{fixture, numbers};
 use crate::common::{assert_one_with_terms, summary_notices_of_kind};
 
-/// A real Cassandra 4.1.10 failed no write of this load, at a P50 of 13.8 ms. Its reads had a P99 of 2,947 ms.
+/// Under this load, a real Cassandra 4.1.10 failed no writes and had a write P50 of 13.8 ms and a read P99 of 2,947 ms.
 #[test]
 fn busy_reads_do_not_delay_the_writes_of_cassandra() {
     let names = ["put.success", "put.latency.p50", "put.latency.p99", "get.latency.p99", "storage.utilization"];
     let mut scenario = fixture("busy-reads");
-    let [success, p50, p99, of_reads, utilization] = numbers(&scenario, names);
+    let [success, p50, p99, read_p99, utilization] = numbers(&scenario, names);
     scenario["clients"].as_array_mut().unwrap().remove(0);
-    let [alone] = numbers(&scenario, ["put.latency.p99"]);
+    let [p99_without_reads] = numbers(&scenario, ["put.latency.p99"]);
     assert_eq!(success, 1.0);
-    assert!((p50 / 13.8 - 1.0).abs() < 0.1 && (p99 / alone - 1.0).abs() < 0.1, "{p50}, {p99} against {alone}");
-    assert!((of_reads / 2_947.0 - 1.0).abs() < 0.25 && utilization > 0.92, "{of_reads}, {utilization}");
+    assert!(
+        (p50 / 13.8 - 1.0).abs() < 0.1 && (p99 / p99_without_reads - 1.0).abs() < 0.1,
+        "{p50}, {p99} against {p99_without_reads}"
+    );
+    assert!((read_p99 / 2_947.0 - 1.0).abs() < 0.25 && utilization > 0.92, "{read_p99}, {utilization}");
 }
 
-/// One node whose stages get a request every 10 ms each. A read takes 40 ms.
+/// Builds a one-node scenario in which each stage receives a request every 10 ms. A read takes 40 ms.
 fn one_node(storage: Json) -> Json {
     let group = |name: &str| json!({ "name": name, "arrival": { "open": { "rate": "100/s", "spacing": "even" } }, "mix": { name: 1 } });
     let mut scenario = json!({
@@ -78,7 +81,7 @@ fn hints_wait_with_the_writes_and_delay_no_read() {
 
 #[test]
 fn a_request_that_has_expired_takes_no_place_in_a_full_queue() {
-    // The first read is served until 40 ms. The second expires at 11 ms, so the third finds room, and waits 5 ms.
+    // The first read is served until 40 ms. The second expires at 11 ms, so the third fits in the queue and waits 5 ms.
     let mut scenario = one_node(json!({ "queue": { "limit": 1, "expire_after": "10ms" } }));
     let get = |at: u32| json!({ "at": format!("{at}ms"), "client": format!("c{at}"), "get": { "key": "K" } });
     (scenario["clients"], scenario["warmup"], scenario["script"]) =

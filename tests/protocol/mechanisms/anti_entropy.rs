@@ -1,4 +1,4 @@
-//! Anti-entropy: exchanges of Merkle trees, their throttle, and the step that starts one.
+//! Tests anti-entropy: Merkle tree exchanges, their throttle, and the script step that starts one.
 
 use crate::common::{Invocation, run_file, run_text, scenario_text, three_owners};
 
@@ -18,22 +18,22 @@ fn a_script_step_runs_anti_entropy_although_it_is_turned_off() {
       { "at": "2s", "run": { "task": "anti_entropy", "node": "A" } },
       { "at": "3s", "run": { "task": "anti_entropy", "node": "B", "with": "C" } },
       { "at": "4s", "inspect": { "key": "K" }, "expect": { "copies": { "v1": 3 } } }"#;
-    let answer = run_text(&three_owners(steps), &["settle=5min", r#"expect=[{ "property": "all" }]"#]);
-    assert_eq!(answer.must_pass().metric("anti_entropy.rounds"), 2.0, "and no others");
+    let run = run_text(&three_owners(steps), &["settle=5min", r#"expect=[{ "property": "all" }]"#]);
+    assert_eq!(run.must_pass().metric("anti_entropy.rounds"), 2.0, "and no others");
 }
 
 #[test]
 fn a_lost_message_of_a_throttled_exchange_costs_no_more_than_without_the_throttle() {
-    // One key differs, so the mean over time is the share of the run in which it did.
-    let [throttled, free] = [&[][..], &["cluster.anti_entropy.throttle=unlimited"]]
+    // One key diverges, so the time average is the fraction of the run for which it did.
+    let [throttled, unthrottled] = [&[][..], &["cluster.anti_entropy.throttle=unlimited"]]
         .map(|set| run_file("anti_entropy/throttled-exchange-hangs", set).must_exit(0).metric("divergent_keys.mean"));
-    assert!(free > 0.08, "a lost message cost a timeout of 5 s in 72: {free}");
-    assert_eq!(throttled, free);
+    assert!(unthrottled > 0.08, "a lost message cost a timeout of 5 s in 72: {unthrottled}");
+    assert_eq!(throttled, unthrottled);
 }
 
 #[test]
 fn a_throttled_exchange_does_not_time_out_while_it_waits_for_the_throttle() {
-    // Each key takes ten seconds, and one exchange has to send them all.
+    // Each key takes ten seconds, and one exchange must send all of them.
     let script = r#"script=[{"at": "0s", "wipe": {"nodes": "n1"}}, {"at": "1s", "run": {"task": "anti_entropy", "node": "n1", "with": "n3"}}]"#;
     let clients = r#"clients=[{"name": "u", "operations": 1, "arrival": {"open": {"rate": "1/s"}}, "mix": {"get": 1},
         "keys": {"uniform": {"count": 6}}, "value_size": "50kB"}]"#;

@@ -1,4 +1,4 @@
-//! Clients: what they ask for and when, where their requests go, and how they merge what they read.
+//! Tests client options: operation mix and timing, request routing, and sibling merging.
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Finished, Interest, Observation, Observer};
@@ -9,28 +9,33 @@ use crate::common::config;
 
 #[test]
 fn each_client_option_has_its_effect() {
-    let u = |field: &'static str, value| [(field, value)];
-    let count = |p: &SimulatedRun| p.metric("ops.count");
+    let override_one = |field: &'static str, value| [(field, value)];
+    let count = |run: &SimulatedRun| run.metric("ops.count");
     let closed = ("clients.users.arrival", r#"{"closed": {"think": "20ms"}}"#);
     let mix = |mix| ("clients.users.mix", mix);
-    let siblings = |p: &SimulatedRun| p.metric("siblings.mean");
+    let siblings = |run: &SimulatedRun| run.metric("siblings.mean");
     let puts = mix(r#"{"get": 0.5, "put": 0.5}"#);
-    let few = ("clients.users.keys.*.count", "2");
+    let few_keys = ("clients.users.keys.*.count", "2");
     each_has_more_in_its_second_run(&[
-        ("start", LOAD, &u("clients.users.start", r#""3s""#), &[], count),
-        ("stop", LOAD, &u("clients.users.stop", r#""1s""#), &[], count),
-        ("operations", LOAD, &u("clients.users.operations", "10"), &[], count),
-        ("rate", LOAD, &[], &u("clients.users.arrival.open.rate", r#""300/s""#), count),
+        ("start", LOAD, &override_one("clients.users.start", r#""3s""#), &[], count),
+        ("stop", LOAD, &override_one("clients.users.stop", r#""1s""#), &[], count),
+        ("operations", LOAD, &override_one("clients.users.operations", "10"), &[], count),
+        ("rate", LOAD, &[], &override_one("clients.users.arrival.open.rate", r#""300/s""#), count),
         (
             "phases",
             LOAD,
             &[],
-            &u("clients.users.arrival.open.phases", r#"[{"from": "1s", "for": "500ms", "every": "1s", "factor": 3}]"#),
+            &override_one(
+                "clients.users.arrival.open.phases",
+                r#"[{"from": "1s", "for": "500ms", "every": "1s", "factor": 3}]"#,
+            ),
             count,
         ),
         ("think", LOAD, &[("clients.users.arrival", r#"{"closed": {"think": "90ms"}}"#)], &[closed], count),
         ("count", LOAD, &[closed], &[closed, ("clients.users.count", "9")], count),
-        ("one_at_a_time", LOAD, &[], &u("clients.users.one_at_a_time", "true"), |p| p.metric("ops.latency.mean")),
+        ("one_at_a_time", LOAD, &[], &override_one("clients.users.one_at_a_time", "true"), |run| {
+            run.metric("ops.latency.mean")
+        }),
         (
             "timeout",
             LOAD,
@@ -45,12 +50,14 @@ fn each_client_option_has_its_effect() {
             &[("network.loss", "0.2")],
             fails,
         ),
-        ("context", LOAD, &[puts, few], &[puts, few, ("clients.users.context", r#""none""#)], siblings),
-        ("value_size", LOAD, &[], &u("clients.users.value_size", r#""50kB""#), |p| p.metric("bytes.foreground")),
-        ("preload", LOAD, &[mix(r#"{"get": 1}"#), ("clients.users.preload", "false")], &[], |p| {
-            p.end.stored_keys.iter().sum::<u64>() as f64
+        ("context", LOAD, &[puts, few_keys], &[puts, few_keys, ("clients.users.context", r#""none""#)], siblings),
+        ("value_size", LOAD, &[], &override_one("clients.users.value_size", r#""50kB""#), |run| {
+            run.metric("bytes.foreground")
         }),
-        ("mix", LOAD, &[mix(r#"{"get": 1}"#)], &[mix(r#"{"get": 1, "delete": 1}"#)], |p| p.metric("delete.count")),
+        ("preload", LOAD, &[mix(r#"{"get": 1}"#), ("clients.users.preload", "false")], &[], |run| {
+            run.end.stored_keys.iter().sum::<u64>() as f64
+        }),
+        ("mix", LOAD, &[mix(r#"{"get": 1}"#)], &[mix(r#"{"get": 1, "delete": 1}"#)], |run| run.metric("delete.count")),
         (
             "read_after",
             LOAD,
@@ -64,15 +71,15 @@ fn each_client_option_has_its_effect() {
 #[test]
 fn each_routing_and_key_distribution_option_has_its_effect() {
     let routing = |value| [("clients.users.routing", value)];
-    let hops = |p: &SimulatedRun| p.sum(|s| s.forwarded);
+    let hops = |run: &SimulatedRun| run.sum(|stats| stats.forwarded);
     each_has_more_in_its_second_run(&[
         ("ring_aware", LOAD, &routing(r#""ring_aware""#), &[], hops),
         ("client_driven", LOAD, &routing(r#""client_driven""#), &[], hops),
-        ("among", LOAD, &[], &routing(r#"{"load_balancer": {"among": "n1"}}"#), |p| {
-            p.end.nodes[0].gets_coordinated as f64
+        ("among", LOAD, &[], &routing(r#"{"load_balancer": {"among": "n1"}}"#), |run| {
+            run.end.nodes[0].gets_coordinated as f64
         }),
     ]);
-    let leave: &str = &LOAD.replace(
+    let join: &str = &LOAD.replace(
         r#"{ "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } }"#,
         r#"{ "at": "1s", "join": { "node": "n7" } }"#,
     );
@@ -89,7 +96,7 @@ fn each_routing_and_key_distribution_option_has_its_effect() {
         ),
         (
             "poll",
-            leave,
+            join,
             &[
                 &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "10s"}}"#)],
                 &[gossip, ("clients.users.routing", r#"{"client_driven": {"poll": "1ms"}}"#)],
@@ -126,15 +133,15 @@ fn clients_fail_over_to_the_nearest_region() {
     let coordinated = |simulated: &SimulatedRun| {
         [0, 1, 2].map(|region| (0..2).map(|n| simulated.end.nodes[region + 3 * n].gets_coordinated).sum::<u64>())
     };
-    let moved = simulate(outage, &[]);
-    let [a, b, c] = coordinated(&moved);
+    let with_failover = simulate(outage, &[]);
+    let [a, b, c] = coordinated(&with_failover);
     assert!(a == 0 && b > 150 && c == 0, "{a}, {b} and {c} gets by region");
-    assert_eq!(moved.metric("ops.success"), 1.0);
-    let never = simulate(outage, &[("clients.users.routing.load_balancer.failover", r#""never""#)]);
-    assert_eq!((coordinated(&never), never.metric("ops.success")), ([0, 0, 0], 0.0));
+    assert_eq!(with_failover.metric("ops.success"), 1.0);
+    let without_failover = simulate(outage, &[("clients.users.routing.load_balancer.failover", r#""never""#)]);
+    assert_eq!((coordinated(&without_failover), without_failover.metric("ops.success")), ([0, 0, 0], 0.0));
 }
 
-/// What clients wrote.
+/// Records the values that clients wrote.
 #[derive(Default)]
 struct Written(std::collections::BTreeSet<String>);
 
@@ -170,7 +177,7 @@ fn each_data_type_and_merge_rule_writes_different_values() {
     }
 }
 
-/// Each item of a write is an addition of its own, also where a session adds one again that somebody has removed.
+/// Each item in a write is a distinct addition, even if a session re-adds an item that another client removed.
 #[test]
 fn an_item_added_again_to_an_or_set_survives_an_earlier_removal() {
     let update = |at: u32, client: &str, change: &str| {

@@ -1,4 +1,4 @@
-//! Deletes: how long tombstones are kept, and that a delete neither comes back nor takes what is newer with it.
+//! Tests how long tombstones are kept, and that deletes neither resurrect values nor remove newer ones.
 
 use super::{Set, SimulatedRun, script, script_with, simulate};
 
@@ -14,19 +14,19 @@ fn tombstones_are_kept_expired_or_omitted_as_configured() {
     assert_eq!(kept(r#""remove""#), 0);
 }
 
-/// Plays steps with tombstones that are kept so long, in every versioning; what they expect must come out.
+/// Runs `steps` under each versioning scheme with tombstones kept for `keep`, and asserts the steps' expectations.
 fn deletes_as_expected(keep: &str, steps: &str, set: Set<'_>) {
     for versioning in ["dotted", "vector_clock", "last_write_wins"] {
         let (versioning, keep) = (format!("{versioning:?}"), format!(r#"{{"tombstone": {{"keep": "{keep}"}}}}"#));
-        let mut all = vec![
+        let mut overrides = vec![
             ("cluster.versioning", versioning.as_str()),
             ("cluster.deletes", keep.as_str()),
             ("cluster.replication.quorum", r#""strict""#),
             ("cluster.detector", r#""perfect""#),
             ("cluster.hints", r#""off""#),
         ];
-        all.extend_from_slice(set);
-        let simulated = simulate(&script(steps), &all);
+        overrides.extend_from_slice(set);
+        let simulated = simulate(&script(steps), &overrides);
         let broken: Vec<_> = simulated.end.steps.iter().filter_map(|step| step.broken.as_ref()).collect();
         assert!(!broken.is_empty() && broken.iter().all(|broken| broken.is_empty()), "{versioning}: {broken:?}");
     }
@@ -34,7 +34,7 @@ fn deletes_as_expected(keep: &str, steps: &str, set: Set<'_>) {
 
 #[test]
 fn the_second_delete_of_a_key_is_remembered_as_long_as_the_first() {
-    // C misses the second delete. The first one's time is over at 10 s, the second one's at 18 s.
+    // C misses the second delete. The first tombstone expires at 10 s, the second at 18 s.
     let steps = r#"{ "at": "0s", "client": "a", "delete": { "key": "K", "via": "A" } },
         { "at": "4s", "client": "a", "put": { "key": "K", "value": "v1", "via": "A" } },
         { "at": "7s", "for": "2s", "crash": { "nodes": "C" } },
@@ -57,7 +57,7 @@ fn a_tombstone_dies_everywhere_at_once_and_repair_does_not_bring_it_back() {
         steps,
         &[("cluster.anti_entropy", r#"{"every": "1s"}"#), ("cluster.read_repair", r#""off""#)],
     );
-    // The time of the delete is that of its coordinator's clock, and each replica goes by its own.
+    // A delete is timestamped by its coordinator's clock, and each replica checks expiry against its own clock.
     let ahead = format!(r#"{{ "at": "0s", "skew": {{ "nodes": "all", "by": "1h" }} }}, {steps}"#);
     deletes_as_expected(
         "20s",
@@ -105,7 +105,7 @@ fn a_hint_of_a_delete_expires_with_its_tombstone() {
     assert_eq!([counts(kept("1h")), counts(kept("2s"))], [[1.0, 0.0], [0.0, 1.0]]);
 }
 
-/// C is paused while one delete falls due and hears of a younger one after that. It forgets both in time.
+/// C is paused when one tombstone expires, and then receives a newer one. It must remove both on time.
 #[test]
 fn a_tombstone_that_arrives_while_another_is_overdue_also_expires() {
     let simulated = simulate(
@@ -124,8 +124,8 @@ fn a_tombstone_that_arrives_while_another_is_overdue_also_expires() {
     assert_eq!(simulated.end.steps[2].broken, Some(Vec::new()), "no tombstone is left");
 }
 
-/// A node that counts from 1 again after a wipe has not been wiped here: a key whose delete it has forgotten gets new
-/// dots.
+/// Counters restart at 1 after a wipe in this configuration, but removing a tombstone is not a wipe: the key must get
+/// new dots.
 #[test]
 fn forgetting_a_delete_does_not_reuse_dots() {
     let simulated = simulate(

@@ -1,6 +1,6 @@
-//! Scenarios with known values, from the JSON files of `tests/data/mechanisms`. Each `about` has the arithmetic.
+//! Runs the scenarios with known values in `tests/data/mechanisms`. Each `about` field has the arithmetic.
 //!
-//! The auditor cannot tell a wrong time, rate or count that a mechanism keeps to.
+//! The auditor cannot detect a wrong time, rate or count that a mechanism applies consistently.
 
 use serde_json::{Value as Json, json};
 
@@ -24,26 +24,26 @@ fn times_rates_and_counts_match_hand_calculated_values() {
     assert_all_pass(cases(), 100);
 }
 
-/// On a tiny cluster every node owns every key, so code that takes one role for another still gives the right value.
-/// A case has `depends_on_size` if its arithmetic counts nodes or copies, or needs a node to own every key.
+/// On a tiny cluster every node owns every key, so code that confuses two roles still gives the right value. A case
+/// sets `depends_on_size` if its arithmetic counts nodes or replicas, or needs a node to own every key.
 #[test]
 fn hand_calculated_values_also_hold_on_five_nodes_with_three_replicas() {
     assert_all_pass(cases().filter(|case| case["depends_on_size"] != true).filter_map(on_five_nodes), 60);
 }
 
-/// `None` unless the case lists the owners of a smaller cluster.
+/// Scales a case up to five nodes and N = 3. Returns `None` unless it lists the owners of a smaller cluster.
 fn on_five_nodes(mut case: Json) -> Option<Json> {
     let cluster = &mut case["scenario"]["cluster"];
     let members = cluster["nodes"].as_array()?.iter().filter(|node| node["member"] != false).count();
-    let copies = cluster["replication"].get("n").map_or(Some(3), Json::as_u64)?;
-    if members > 5 || copies > 3 || (members, copies) == (5, 3) {
+    let replicas = cluster["replication"].get("n").map_or(Some(3), Json::as_u64)?;
+    if members > 5 || replicas > 3 || (members, replicas) == (5, 3) {
         return None;
     }
     for list in ["/nodes", "/ring/owners"] {
         cluster
             .pointer_mut(list)?
             .as_array_mut()?
-            .extend(["W", "X", "Y", "Z"][..5 - members].iter().map(|it| json!(it)));
+            .extend(["W", "X", "Y", "Z"][..5 - members].iter().map(|name| json!(name)));
     }
     cluster["replication"]["n"] = json!(3);
     Some(case)

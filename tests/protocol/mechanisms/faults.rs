@@ -1,64 +1,67 @@
-//! Faults of disks, links and processes, scripted and random.
+//! Tests storage and network options, and scripted and random faults of disks, links and processes.
 
 use super::{LOAD, SimulatedRun, each_has_more_in_its_second_run, each_makes_another_run, script, simulate};
 
 #[test]
 fn each_storage_option_has_its_effect() {
-    let s = |value| [("cluster.storage", value)];
-    let get = |p: &SimulatedRun| p.metric("get.latency.mean");
-    let put = |p: &SimulatedRun| p.metric("put.latency.mean");
+    let storage = |value| [("cluster.storage", value)];
+    let get = |run: &SimulatedRun| run.metric("get.latency.mean");
+    let put = |run: &SimulatedRun| run.metric("put.latency.mean");
     let slow = r#"{"read": "3ms", "write": "3ms"}"#;
     each_has_more_in_its_second_run(&[
-        ("read", LOAD, &[], &s(r#"{"read": "5ms"}"#), get),
-        ("write", LOAD, &[], &s(r#"{"write": "5ms"}"#), put),
-        ("workers", LOAD, &s(r#"{"read": "3ms", "write": "3ms", "workers": 8}"#), &s(slow), |p| {
-            p.sum(|s| s.queue_wait)
+        ("read", LOAD, &[], &storage(r#"{"read": "5ms"}"#), get),
+        ("write", LOAD, &[], &storage(r#"{"write": "5ms"}"#), put),
+        ("workers", LOAD, &storage(r#"{"read": "3ms", "write": "3ms", "workers": 8}"#), &storage(slow), |run| {
+            run.sum(|stats| stats.queue_wait)
         }),
-        ("buffer", LOAD, &s(slow), &s(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), |p| {
-            p.sum(|s| s.buffered_writes)
+        ("buffer", LOAD, &storage(slow), &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), |run| {
+            run.sum(|stats| stats.buffered_writes)
         }),
-        ("buffer latency", LOAD, &s(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), &s(slow), put),
+        ("buffer latency", LOAD, &storage(r#"{"read": "3ms", "write": "3ms", "buffer": "on"}"#), &storage(slow), put),
         (
             "durable_copies",
             LOAD,
-            &s(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 1}}"#),
-            &s(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 3}}"#),
+            &storage(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 1}}"#),
+            &storage(r#"{"write": "9ms", "workers": 9, "buffer": {"durable_copies": 3}}"#),
             put,
         ),
-        ("cache", LOAD, &s(slow), &s(r#"{"read": "3ms", "write": "3ms", "cache": "on"}"#), |p| p.sum(|s| s.cache_hits)),
+        ("cache", LOAD, &storage(slow), &storage(r#"{"read": "3ms", "write": "3ms", "cache": "on"}"#), |run| {
+            run.sum(|stats| stats.cache_hits)
+        }),
         (
             "cache.count",
             LOAD,
-            &s(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 2}}"#),
-            &s(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 100}}"#),
-            |p| p.sum(|s| s.cache_hits),
+            &storage(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 2}}"#),
+            &storage(r#"{"read": "3ms", "write": "3ms", "cache": {"count": 100}}"#),
+            |run| run.sum(|stats| stats.cache_hits),
         ),
         (
             "cache.hit",
             LOAD,
-            &s(r#"{"read": "3ms", "cache": {"hit": "0s"}}"#),
-            &s(r#"{"read": "3ms", "cache": {"hit": {"uniform": {"min": "1ms", "max": "3ms"}}}}"#),
+            &storage(r#"{"read": "3ms", "cache": {"hit": "0s"}}"#),
+            &storage(r#"{"read": "3ms", "cache": {"hit": {"uniform": {"min": "1ms", "max": "3ms"}}}}"#),
             get,
         ),
     ]);
-    let entropy = ("cluster.anti_entropy.every", r#""300ms""#);
-    let behind: &str = &LOAD.replace("\"script\": [", r#""script": [ { "at": "3s", "wipe": { "nodes": "n3" } }, "#);
-    let background = |value| [entropy, ("cluster.storage.background", value), ("cluster.storage.read", r#""5ms""#)];
+    let anti_entropy = ("cluster.anti_entropy.every", r#""300ms""#);
+    let wiped: &str = &LOAD.replace("\"script\": [", r#""script": [ { "at": "3s", "wipe": { "nodes": "n3" } }, "#);
+    let background =
+        |value| [anti_entropy, ("cluster.storage.background", value), ("cluster.storage.read", r#""5ms""#)];
     each_makes_another_run(&[(
         "background",
-        behind,
+        wiped,
         &[&background(r#""unlimited""#), &background(r#"{"slices": {"count": 1}}"#)],
     )]);
     each_has_more_in_its_second_run(&[
-        ("admission", LOAD, &background(r#""unlimited""#), &background(r#""admission""#), |p| {
-            p.sum(|s| s.slice_samples)
+        ("admission", LOAD, &background(r#""unlimited""#), &background(r#""admission""#), |run| {
+            run.sum(|stats| stats.slice_samples)
         }),
         (
             "admission.target",
             LOAD,
             &background(r#"{"admission": {"target": "1ms", "over": "1s"}}"#),
             &background(r#"{"admission": {"target": "1s", "over": "1s"}}"#),
-            |p| p.sum(|s| s.slices_granted),
+            |run| run.sum(|stats| stats.slices_granted),
         ),
     ]);
     let tail = script(
@@ -74,7 +77,7 @@ fn each_storage_option_has_its_effect() {
 
 #[test]
 fn each_network_option_has_its_effect() {
-    let get = |p: &SimulatedRun| p.metric("get.latency.mean");
+    let get = |run: &SimulatedRun| run.metric("get.latency.mean");
     let link = |fields: &str| format!(r#"[ {{ "between": ["n1", "all"], {fields} }} ]"#);
     let [delay, loss, duplicate, narrow] =
         [r#""delay": "20ms""#, r#""loss": 0.3"#, r#""duplicate": 0.5"#, r#""bandwidth": "20kB/s""#].map(link);
@@ -84,11 +87,11 @@ fn each_network_option_has_its_effect() {
         ("within_region", LOAD, &[], &[("network.within_region", r#""3ms""#)], get),
         ("client", LOAD, &[], &[("network.client", r#""9ms""#)], get),
         ("loss", LOAD, &[], &[("network.loss", "0.2")], get),
-        ("duplicate", LOAD, &[], &[("network.duplicate", "0.5")], |p| p.end.events as f64),
+        ("duplicate", LOAD, &[], &[("network.duplicate", "0.5")], |run| run.end.events as f64),
         ("bandwidth", LOAD, &[], &[("network.bandwidth", r#""50kB/s""#)], get),
         ("link delay", LOAD, &[], &[("network.links", &delay)], get),
         ("link loss", LOAD, &[], &[("network.links", &loss)], get),
-        ("link duplicate", LOAD, &[], &[("network.links", &duplicate)], |p| p.end.events as f64),
+        ("link duplicate", LOAD, &[], &[("network.links", &duplicate)], |run| run.end.events as f64),
         ("link bandwidth", LOAD, &[], &[("network.links", &narrow)], get),
     ]);
     each_makes_another_run(&[
@@ -107,8 +110,8 @@ fn each_fault_option_has_its_effect() {
     let faulty = |fault: &str| {
         LOAD.replace(r#""crash": { "nodes": "n2" }"#, fault).replace(r#""name": "down", "#, r#""name": "f", "#)
     };
-    let get = |p: &SimulatedRun| p.metric("get.latency.mean");
-    let hits = |p: &SimulatedRun| p.end.faults[0].hits as f64;
+    let get = |run: &SimulatedRun| run.metric("get.latency.mean");
+    let hits = |run: &SimulatedRun| run.end.faults[0].hits as f64;
     let slow = faulty(r#""slow": { "nodes": "all" }"#);
     let link = faulty(r#""link": { "between": ["n1", ["n2", "n3", "n4", "n5", "n6"]], "slower": 1 }"#);
     let error = faulty(r#""disk_error": { "nodes": "n2", "on": "read", "chance": 0.1 }"#);
@@ -125,7 +128,7 @@ fn each_fault_option_has_its_effect() {
         ("link.duplicate", &link, &[], &[("script.f.link.duplicate", "0.5")], hits),
         ("disk_error.chance", &error, &[], &[("script.f.disk_error.chance", "1")], hits),
         ("disk_error.on", &error, &[], &[("script.f.disk_error.on", r#""both""#)], hits),
-        ("pause", &pause, &[("script.f", "null")], &[], |p| p.metric("get.latency.max")),
+        ("pause", &pause, &[("script.f", "null")], &[], |run| run.metric("get.latency.max")),
     ]);
     assert!(hits(&simulate(&cut, &[])) > hits(&simulate(&one_way, &[])) / 4.0 && hits(&simulate(&one_way, &[])) > 0.0);
     let wipe =
@@ -194,8 +197,8 @@ fn random_partitions_and_link_faults_can_include_clients() {
     }
 }
 
-/// With merged clocks a write covers all that its coordinator has numbered. Of two puts without a context the second
-/// comes while the first still waits for the disk, and must not replace it.
+/// With merged clocks, a write covers every counter that its coordinator has issued. Of two puts without a context, the
+/// second arrives while the first is still waiting for the disk, and must not replace it.
 #[test]
 fn a_write_that_waits_for_its_disk_is_a_sibling_of_the_next() {
     let steps = r#"
@@ -210,8 +213,8 @@ fn a_write_that_waits_for_its_disk_is_a_sibling_of_the_next() {
     }
 }
 
-/// Whichever of B and C is drawn as the relay, it is down in one of the two runs. Its refusal takes one round trip of
-/// 20 ms, and the write to the other one a second. A relay that is up acknowledges after the first.
+/// Whether B or C is chosen as the relay, it is down in one of the two runs. Its refusal takes one 20 ms round trip,
+/// and the write to the other node takes another. A live relay acknowledges after one round trip.
 #[test]
 fn a_region_gets_a_write_although_its_relay_refuses() {
     let scenario = r#"{ "version": 1,
@@ -225,6 +228,6 @@ fn a_region_gets_a_write_although_its_relay_refuses() {
         { "at": "1ms", "client": "c", "put": { "key": "K", "value": "v1", "via": "A" } } ] }"#;
     let runs = ["B", "C"].map(|node| simulate(&scenario.replace("DOWN", node), &[]));
     assert!(runs.iter().all(|run| run.metric("put.success") == 1.0));
-    let [one, other] = runs.map(|run| run.latency_ms(0));
-    assert_eq!([one.min(other), one.max(other)], [20.0, 40.0]);
+    let [first, second] = runs.map(|run| run.latency_ms(0));
+    assert_eq!([first.min(second), first.max(second)], [20.0, 40.0]);
 }

@@ -1,4 +1,4 @@
-//! Hinted handoff: which writes leave hints, and how they find their owners.
+//! Tests hinted handoff: which writes create hints, and how hints reach their owners.
 
 use super::{LOAD, Set, each_has_more_in_its_second_run, script, script_with, simulate, simulate_seed};
 use crate::common::run_file;
@@ -9,18 +9,24 @@ fn each_hinted_handoff_option_has_its_effect() {
     let never = ("cluster.hints.scan_every", r#""1h""#);
     let recovery = ("cluster.hints.deliver", r#""recovery""#);
     each_has_more_in_its_second_run(&[
-        ("hints", LOAD, &[("cluster.hints", r#""off""#)], &[], |p| p.sum(|s| s.hints_created)),
-        ("scan_every", LOAD, &[never], &[scan], |p| p.sum(|s| s.hints_delivered)),
-        ("deliver", LOAD, &[never], &[never, recovery], |p| p.sum(|s| s.hints_delivered)),
-        ("ttl", LOAD, &[scan], &[scan, ("cluster.hints.ttl", r#""100ms""#)], |p| p.sum(|s| s.hints_expired)),
-        ("max_per_node", LOAD, &[scan], &[scan, ("cluster.hints.max_per_node", "1")], |p| p.sum(|s| s.hints_dropped)),
-        ("throttle", LOAD, &[scan], &[scan, ("cluster.hints.throttle", r#""100B/s""#)], |p| p.end.hints_pending as f64),
+        ("hints", LOAD, &[("cluster.hints", r#""off""#)], &[], |run| run.sum(|stats| stats.hints_created)),
+        ("scan_every", LOAD, &[never], &[scan], |run| run.sum(|stats| stats.hints_delivered)),
+        ("deliver", LOAD, &[never], &[never, recovery], |run| run.sum(|stats| stats.hints_delivered)),
+        ("ttl", LOAD, &[scan], &[scan, ("cluster.hints.ttl", r#""100ms""#)], |run| {
+            run.sum(|stats| stats.hints_expired)
+        }),
+        ("max_per_node", LOAD, &[scan], &[scan, ("cluster.hints.max_per_node", "1")], |run| {
+            run.sum(|stats| stats.hints_dropped)
+        }),
+        ("throttle", LOAD, &[scan], &[scan, ("cluster.hints.throttle", r#""100B/s""#)], |run| {
+            run.end.hints_pending as f64
+        }),
         (
             "replaced",
             LOAD,
             &[("clients.users.keys.*.count", "40"), scan],
             &[("clients.users.keys.*.count", "2"), scan],
-            |p| p.sum(|s| s.hints_replaced),
+            |run| run.sum(|stats| stats.hints_replaced),
         ),
     ]);
     let steps = script(
@@ -33,7 +39,7 @@ fn each_hinted_handoff_option_has_its_effect() {
     assert_eq!(simulate(&steps, &[off]).values(1), ["v0"], "who serves at once serves what it has");
     let waits = ("cluster.hints.recovered_node", r#""waits""#);
     assert_eq!(simulate(&steps, &[off, waits]).values(1), ["v1"], "who waits for its hints leaves reads to others");
-    // The only holder of the hint is dead and has been replaced: nobody waits for it. B answers with what it has.
+    // The only node with the hint crashed and was replaced, so B does not wait for it and serves its own value.
     let replaced = script(
         r#"{ "at": "0s", "crash": { "nodes": "B" } },
            { "at": "10ms", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "w": 2 } },
@@ -45,9 +51,9 @@ fn each_hinted_handoff_option_has_its_effect() {
     let spare = ("cluster.spares", "1");
     let gossip = ("cluster.membership.gossip_every", r#""1s""#);
     assert_eq!(simulate(&replaced, &[spare, gossip, waits]).values(1), ["v0"]);
-    let patient = ("cluster.hints.wait_at_most", r#""30s""#);
+    let wait_limit = ("cluster.hints.wait_at_most", r#""30s""#);
     let late = |set: Set<'_>| simulate(include_str!("../../../scenarios/waits-for-hints.json"), set).values(2);
-    assert_eq!((late(&[]), late(&[patient])), (vec!["v1".into()], vec!["v0".into()]), "it waits as long as it may");
+    assert_eq!((late(&[]), late(&[wait_limit])), (vec!["v1".into()], vec!["v0".into()]), "it waits as long as it may");
 }
 
 #[test]
@@ -62,13 +68,15 @@ fn a_replay_of_hints_takes_as_long_as_its_writes_and_sends_none_twice() {
     }"#;
     for (seed, slower) in [(1, "1"), (2, "4"), (3, "10")] {
         let simulated = simulate_seed(scenario, seed, &[("script.disk.slow.storage", slower)]);
-        let created = simulated.sum(|s| s.hints_created);
+        let created = simulated.sum(|stats| stats.hints_created);
         let (writes, drained) = (created * 5.0 * slower.parse::<f64>().unwrap(), simulated.metric("hints.drain_time"));
-        let what = format!("seed {seed}: {created} hints, {writes} ms of writing, all handed over after {drained} ms");
-        assert!(created > 800.0 && simulated.end.hints_pending == 0, "{what}");
-        assert_eq!(simulated.sum(|s| s.hints_duplicated), 0.0, "{what}");
-        // A thousand draws have a mean within a tenth; a stand-in sends its next batch when the last is stored.
-        assert!(drained > 0.9 * writes && drained < 1.1 * writes + 1_000.0, "{what}");
+        let context =
+            format!("seed {seed}: {created} hints, {writes} ms of writing, all handed over after {drained} ms");
+        assert!(created > 800.0 && simulated.end.hints_pending == 0, "{context}");
+        assert_eq!(simulated.sum(|stats| stats.hints_duplicated), 0.0, "{context}");
+        // The mean of 1,000 samples is accurate to 10 %. A stand-in sends the next batch once the previous one is
+        // stored.
+        assert!(drained > 0.9 * writes && drained < 1.1 * writes + 1_000.0, "{context}");
     }
 }
 
@@ -83,31 +91,31 @@ fn hints_for_or_on_a_departed_node_reach_the_current_owners() {
             let simulated = simulate(dead, &[versioning, deliver, ("expect", "[]")]);
             let broken: Vec<_> = simulated.end.steps.iter().filter_map(|step| step.broken.clone()).flatten().collect();
             assert!(broken.is_empty(), "{versioning:?} {deliver:?}: {broken:?}");
-            assert_eq!((simulated.end.hints_pending, simulated.sum(|s| s.hints_delivered)), (0, 2.0));
+            assert_eq!((simulated.end.hints_pending, simulated.sum(|stats| stats.hints_delivered)), (0, 2.0));
 
             let random = (ring, r#"{ "random_tokens": { "per_node": 16 } }"#);
             let replaced = ("script.go", r#"{ "replace": { "node": "C", "with": "n6", "via": "A" }, "at": "8600ms" }"#);
             let sets: [&[(&str, &str)]; 3] = [&[], &[random], &[spare, replaced]];
             for set in sets {
                 let simulated = simulate(leaver, &[&[versioning, deliver], set].concat());
-                let what = format!("{versioning:?} {deliver:?} {set:?}");
-                assert_eq!(simulated.end.hints_pending, 0, "{what}");
-                let sent = simulated.sum(|s| s.hints_delivered);
+                let context = format!("{versioning:?} {deliver:?} {set:?}");
+                assert_eq!(simulated.end.hints_pending, 0, "{context}");
+                let sent = simulated.sum(|stats| stats.hints_delivered);
                 assert!(
-                    sent > 100.0 && simulated.sum(|s| s.hints_duplicated) <= sent / 20.0,
-                    "{what}: who has it is asked"
+                    sent > 100.0 && simulated.sum(|stats| stats.hints_duplicated) <= sent / 20.0,
+                    "{context}: who has it is asked"
                 );
             }
         }
     }
-    // The throttle is the node's and not each way's: four stand-ins send about 700 kB to several owners each.
+    // The throttle applies per node, not per destination: four stand-ins send about 700 kB to several owners each.
     let drained = |rate: &str| simulate(leaver, &[("cluster.hints.throttle", rate)]).metric("hints.drain_time") / 1e3;
     let (slow, slower) = (drained(r#""20kB/s""#), drained(r#""10kB/s""#));
     assert!(slow > 10.0 && slower > 1.5 * slow, "{slow} s, {slower} s");
 }
 
-/// E was down while both owners of K were replaced. By its old ring it gives a write to the two, long after anybody
-/// looked for leftovers there: they hand it on to the owners of today.
+/// E was down while both owners of K were replaced. Using its outdated ring, it sends them a write long after they last
+/// scanned for leftover keys. They must forward it to the current owners.
 #[test]
 fn a_write_routed_by_an_outdated_ring_reaches_the_current_owners() {
     let simulated = simulate(
@@ -126,7 +134,7 @@ fn a_write_routed_by_an_outdated_ring_reaches_the_current_owners() {
     assert_eq!(simulated.values(1), ["v1"]);
 }
 
-/// A batch of hints that travels longer than its sender waits is acknowledged late, and counts all the same.
+/// A hint batch that is in transit for longer than its sender's timeout is acknowledged late, but still counts.
 #[test]
 fn hints_arrive_over_a_low_bandwidth_link() {
     let scenario = r#"{ "version": 1, "duration": "120s",

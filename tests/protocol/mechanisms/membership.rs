@@ -1,4 +1,4 @@
-//! Joins, leaves and replacements, the placement of keys, and failure detection.
+//! Tests joins, leaves, replacements, key placement and failure detection.
 
 use super::{LOAD, SimulatedRun, each_has_more_in_its_second_run, each_makes_another_run, script, simulate};
 use crate::common::{FileRun, Invocation, run_file, run_text, three_owners};
@@ -10,9 +10,10 @@ fn each_membership_and_transfer_option_has_its_effect() {
         r#"{ "name": "join", "at": "1s", "join": { "node": "n7" } }"#,
     );
     let set = |path, value| [("cluster.membership.gossip_every", r#""200ms""#), (path, value)];
-    let took = |p: &SimulatedRun| p.end.moves[0].to.map_or(1e12, |to| to.since(p.end.moves[0].from).0 as f64);
-    let gossip = |p: &SimulatedRun| p.metric("gossip.messages");
-    let transfers = |p: &SimulatedRun| p.metric("messages.transfer");
+    let move_duration =
+        |run: &SimulatedRun| run.end.moves[0].to.map_or(1e12, |to| to.since(run.end.moves[0].from).0 as f64);
+    let gossip = |run: &SimulatedRun| run.metric("gossip.messages");
+    let transfers = |run: &SimulatedRun| run.metric("messages.transfer");
     each_has_more_in_its_second_run(&[
         (
             "gossip_every",
@@ -39,7 +40,7 @@ fn each_membership_and_transfer_option_has_its_effect() {
                 ("cluster.transfer.batch", r#""1kB""#),
                 ("cluster.transfer.throttle", r#""5kB/s""#),
             ],
-            took,
+            move_duration,
         ),
     ]);
     each_makes_another_run(&[
@@ -72,15 +73,15 @@ fn each_membership_and_transfer_option_has_its_effect() {
 #[test]
 fn each_failure_detector_option_has_its_effect() {
     let detector = |detector| [("cluster.detector", detector)];
-    let probes = |p: &SimulatedRun| p.metric("messages.gossip");
+    let probes = |run: &SimulatedRun| run.metric("messages.gossip");
     each_has_more_in_its_second_run(&[
-        ("failures", LOAD, &detector(r#"{"local": {"failures": 40}}"#), &[], |p| p.sum(|s| s.suspicions)),
+        ("failures", LOAD, &detector(r#"{"local": {"failures": 40}}"#), &[], |run| run.sum(|stats| stats.suspicions)),
         (
             "retry_every",
             LOAD,
             &detector(r#"{"local": {"retry_every": "5s"}}"#),
             &detector(r#"{"local": {"retry_every": "50ms"}}"#),
-            |p| p.end.events as f64,
+            |run| run.end.events as f64,
         ),
         (
             "heartbeat_every",
@@ -89,7 +90,7 @@ fn each_failure_detector_option_has_its_effect() {
             &detector(r#"{"phi": {"heartbeat_every": "100ms"}}"#),
             probes,
         ),
-        ("perfect", LOAD, &detector(r#""perfect""#), &[], |p| p.sum(|s| s.suspicions)),
+        ("perfect", LOAD, &detector(r#""perfect""#), &[], |run| run.sum(|stats| stats.suspicions)),
     ]);
     each_makes_another_run(&[
         (
@@ -102,19 +103,19 @@ fn each_failure_detector_option_has_its_effect() {
         ),
         ("gossiped", LOAD, &[&detector(r#""local""#), &detector(r#""gossiped""#)]),
     ]);
-    // One coordinator meets the crashed node; who else knows of it must have been told.
-    let told = script(
+    // Only one coordinator contacts the crashed node, so other nodes can learn of the crash only through gossip.
+    let scenario = script(
         r#"{ "at": "0s", "crash": { "nodes": "C" } },
            { "at": "10ms", "client": "y", "put": { "key": "K", "value": "v1", "via": "A" } },
            { "at": "2s", "inspect": { "node": "B" }, "expect": { "suspects": ["C"] } }"#,
     );
-    let knows = |detector| {
+    let is_suspected = |detector| {
         let gossip = ("cluster.membership.gossip_every", r#""100ms""#);
-        let end = simulate(&told, &[gossip, ("cluster.detector", detector)]).end;
+        let end = simulate(&scenario, &[gossip, ("cluster.detector", detector)]).end;
         end.steps.iter().all(|step| step.broken.as_ref().is_none_or(Vec::is_empty))
     };
-    assert!(knows(r#""gossiped""#), "suspicion is gossiped");
-    assert!(!knows(r#""local""#), "suspicion stays where it arose");
+    assert!(is_suspected(r#""gossiped""#), "suspicion is gossiped");
+    assert!(!is_suspected(r#""local""#), "suspicion stays where it arose");
     let hits = |detector| simulate(LOAD, &[("cluster.detector", detector)]).end.faults[0].hits;
     assert!(hits(r#""local""#) > 0 && hits(r#""perfect""#) > 0, "a crash that forces stand-ins has bitten");
 }
@@ -150,7 +151,7 @@ fn each_placement_option_has_its_effect() {
         ("cluster.ring", r#""random_tokens""#),
     ];
     let even = [big[0], big[1], ("cluster.placement.by_capacity", "false")];
-    each_has_more_in_its_second_run(&[("by_capacity", LOAD, &even, &big, |p| p.end.stored_keys[0] as f64)]);
+    each_has_more_in_its_second_run(&[("by_capacity", LOAD, &even, &big, |run| run.end.stored_keys[0] as f64)]);
     let boundary = r#"{ "version": 1, "cluster": { "nodes": ["A", "B", "C"], "replication": { "n": 1, "r": 1, "w": 1 },
         "ring": { "tokens": { "A": ["0deg"], "B": ["90deg"], "C": ["180deg"] } } },
       "keys": { "K": { "at": "90deg", "value": "v" } } , "script": [ { "at": "0s", "client": "z", "get": { "key": "K", "via": "B" } } ] }"#;
@@ -161,7 +162,7 @@ fn each_placement_option_has_its_effect() {
     assert_eq!((holder(r#""at_or_after""#), holder(r#""after""#)), (Some(1), Some(2)));
 }
 
-/// Four members with 200 keys, and a spare. No client sends anything during the steps.
+/// Builds a cluster of four members with 200 keys and one spare. No client sends requests during `steps`.
 fn idle_cluster(steps: &str) -> dynamo_sim::Scenario {
     let text = r#"{ "version": 1, "duration": "20s",
       "cluster": { "nodes": [{ "name": "a" }, { "name": "b" }, { "name": "c" }, { "name": "d" }, { "name": "e", "member": false }],
@@ -170,7 +171,7 @@ fn idle_cluster(steps: &str) -> dynamo_sim::Scenario {
     dynamo_sim::Scenario::from_text(text).unwrap().set("script", steps).unwrap()
 }
 
-/// Each of four owners has a quarter. The replaced node is down, and so keeps what it had.
+/// Each of the four owners stores a quarter. The replaced node is down, so it keeps its data.
 #[test]
 fn a_replacement_can_be_started_at_the_new_node_and_takes_the_old_nodes_share() {
     let expect = r#"[{ "metric": "stored.share", "node": "e", "equals": 0.25 }, { "metric": "stored.share", "node": "a", "equals": 0 }]"#;
@@ -202,14 +203,14 @@ fn a_crash_that_loses_keys_has_an_effect_though_no_request_meets_it() {
 fn repetitions_do_not_prolong_a_run_without_duration_by_years() {
     let text = r#"{ "version": 1, "cluster": { "nodes": 3 },
       "script": [{ "at": "1s", "for": "1s", "crash": { "nodes": "n1" }, "repeat": { "every": "1000d", "times": 2 } }] }"#;
-    let place = crate::common::folder(&[("long.json", text)]);
-    place.refused("run long.json", 2, "until the last repetition");
-    place.ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
+    let dir = crate::common::folder(&[("long.json", text)]);
+    dir.refused("run long.json", 2, "until the last repetition");
+    dir.ok("run long.json --set cluster.anti_entropy=off --set cluster.membership.gossip_every=never");
 }
 
 #[test]
 fn a_round_of_gossip_with_a_fan_out_of_all_peers_tells_each_of_them() {
-    // Peers that are drawn with replacement would leave out a third of the nodes until the next round.
+    // Sampling peers with replacement would miss a third of the nodes until the next round.
     let scenario = r#"{ "version": 1, "duration": "12s", "network": { "within_region": "1ms" },
       "cluster": { "nodes": 30, "membership": { "gossip_every": "1s", "mode": "push", "fan_out": 29, "rounds": "together" } },
       "script": [ { "at": "500ms", "leave": { "node": "n2" } } ] }"#;
@@ -217,7 +218,7 @@ fn a_round_of_gossip_with_a_fan_out_of_all_peers_tells_each_of_them() {
     assert_eq!(run.metric("gossip.convergence.rounds").unwrap(), 1.0);
 }
 
-/// Reads of all three replicas, while nodes join and leave.
+/// Reads with R = N = 3 while nodes join and leave.
 const WHOLE_READS: &str = r#"{ "version": 1, "duration": "15s", "settle": "20s",
   "cluster": { "nodes": 4, "spares": 2, "versioning": "dotted", "detector": "perfect", "replication": { "r": 3, "w": 1, "quorum": "strict" } },
   "clients": [ { "name": "u", "arrival": { "open": { "rate": "20/s" } }, "keys": { "uniform": { "count": 20 } } } ],
@@ -229,7 +230,8 @@ const WHOLE_READS: &str = r#"{ "version": 1, "duration": "15s", "settle": "20s",
     { "at": "1004ms", "leave": { "node": "n4" } } ],
   "expect": [ { "property": "all" }, { "metric": "get.success", "equals": 1 } ] }"#;
 
-/// The first leave gives ranges to the other two leavers, so all three are one step, which alone would leave one member.
+/// The first leave gives ranges to the other two leaving nodes, so the three leaves form one step. Without the joins,
+/// that step would leave a single member.
 #[test]
 fn leaves_wait_for_the_earlier_joins_that_keep_n_replicas() {
     run_text(WHOLE_READS, &[]).must_pass();
@@ -256,8 +258,8 @@ fn a_read_at_all_may_fail_while_nodes_disagree_about_the_ring() {
 fn a_node_counts_once_in_nodes_affected_however_many_joins_move_its_ranges() {
     let joins = r#"{ "at": "0s", "join": { "node": "n4" } }, { "at": "20s", "join": { "node": "n5" } }"#;
     // Under modulo placement every change affects every member.
-    let answer = run_text(&three_owners(joins), &["cluster.nodes=3", "cluster.spares=2", "cluster.ring=modulo"]);
-    assert_eq!(answer.metric("movement.nodes_affected"), 5.0);
+    let run = run_text(&three_owners(joins), &["cluster.nodes=3", "cluster.spares=2", "cluster.ring=modulo"]);
+    assert_eq!(run.metric("movement.nodes_affected"), 5.0);
 }
 
 #[test]
@@ -275,7 +277,7 @@ fn no_read_misses_a_key_because_its_range_has_moved() {
 
 #[test]
 fn a_write_that_reaches_a_former_owner_goes_on_to_the_new_one() {
-    // The writers keep the first ring until they are told otherwise.
+    // The writers use the initial ring until they are redirected.
     let clients = r#"clients=[
         {"name": "w", "arrival": {"open": {"rate": "20/s"}}, "mix": {"put": 1}, "routing": {"client_driven": {"poll": "1h"}}}]"#;
     let joined = run_file("membership/not-found-during-a-join", &[clients, "expect=null"]);
@@ -332,8 +334,8 @@ fn a_leave_cancels_a_pending_join_of_the_same_node() {
 #[test]
 fn minimal_movement_is_asserted_only_where_it_is_guaranteed() {
     let is_asserted = |run: &FileRun| {
-        let all = run.summary["properties"].as_array().expect("a list");
-        all.iter().any(|property| property["name"] == "minimal_movement" && property["asserted"] == true)
+        let properties = run.summary["properties"].as_array().expect("a list");
+        properties.iter().any(|property| property["name"] == "minimal_movement" && property["asserted"] == true)
     };
     let elsewhere = run_file("membership/replacement-in-another-rack", &[]);
     let field = "script.1.replace.with:";
@@ -365,7 +367,7 @@ fn ring_and_key_shares_reflect_the_membership_at_the_end_of_the_run() {
 #[test]
 fn a_throttled_transfer_replaces_a_dead_source_after_the_usual_timeout() {
     let script = r#"script=[{"at": "1s", "join": {"node": "n5"}}, {"at": "3s", "crash": {"nodes": "n2"}}]"#;
-    // A batch takes 10 s at this rate, so the source dies between two of them.
+    // A batch takes 10 s at this rate, so the source crashes between two batches.
     let throttle = r#"cluster.transfer={"throttle": "5kB/s", "batch": "50kB"}"#;
     let joined =
         run_file("membership/four-to-five", &[script, "clients.app.keys.uniform.count=400", throttle, "expect=null"]);

@@ -1,6 +1,6 @@
-//! Every option of a scenario has its documented effect: small runs with and without it differ.
+//! Tests that every scenario option has its documented effect, by comparing small runs with and without it.
 //!
-//! A switch that is read and then forgotten makes its pair of runs alike, and its test red.
+//! If an option is parsed but ignored, the two runs are identical and the test fails.
 
 mod anti_entropy;
 mod clients;
@@ -27,8 +27,8 @@ struct SimulatedRun {
 }
 
 impl SimulatedRun {
-    fn sum(&self, which: fn(&Stats) -> u64) -> f64 {
-        self.end.nodes.iter().map(which).sum::<u64>() as f64
+    fn sum(&self, counter: fn(&Stats) -> u64) -> f64 {
+        self.end.nodes.iter().map(counter).sum::<u64>() as f64
     }
     fn metric(&self, path: &str) -> f64 {
         let metric = metrics::parse(path).expect("it is a metric");
@@ -56,35 +56,35 @@ fn simulate_seed(scenario: &str, seed: u64, set: Set<'_>) -> SimulatedRun {
     SimulatedRun { end, measured }
 }
 
-/// A switch: its name, the scenario, the two settings, and what the second has more of.
+/// Option name, scenario, two sets of overrides, and a measure that must be greater with the second set.
 type Case<'a> = (&'a str, &'a str, Set<'a>, Set<'a>, fn(&SimulatedRun) -> f64);
 
 fn each_has_more_in_its_second_run(cases: &[Case<'_>]) {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for (name, scenario, less, more, measure) in cases {
         let (less, more) = (measure(&simulate(scenario, less)), measure(&simulate(scenario, more)));
         if less >= more {
-            wrong.push(format!("{name}: {less} in the first run, {more} in the second"));
+            failures.push(format!("{name}: {less} in the first run, {more} in the second"));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// The runs of these settings are all different.
+/// Asserts that, within each case, all settings produce different digests.
 fn each_makes_another_run(cases: &[(&str, &str, &[Set<'_>])]) {
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for (name, scenario, settings) in cases {
         let mut digests: Vec<u128> = settings.iter().map(|set| simulate(scenario, set).end.digest).collect();
         digests.sort_unstable();
         digests.dedup();
         if digests.len() != settings.len() {
-            wrong.push(format!("{name}: {} settings are {} runs", settings.len(), digests.len()));
+            failures.push(format!("{name}: {} settings are {} runs", settings.len(), digests.len()));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Some load, one crash, messages of a millisecond.
+/// A scenario with light load, one crash and 1 ms messages.
 const LOAD: &str = r#"{
   "version": 1, "duration": "5s", "settle": "4s",
   "cluster": { "nodes": 6, "spares": 1, "versioning": "dotted", "ring": { "equal_partitions": { "per_node": 4 } } },
@@ -94,7 +94,7 @@ const LOAD: &str = r#"{
   "script": [ { "name": "down", "at": "1s", "for": "1500ms", "crash": { "nodes": "n2" } } ]
 }"#;
 
-/// Four nodes with a range each, messages of a millisecond, and the steps put in.
+/// Builds a scenario that runs `steps` on four nodes with one range each and 1 ms messages.
 fn script(steps: &str) -> String {
     r#"{ "version": 1, "settle": "3s",
       "cluster": { "nodes": ["A", "B", "C", "D"], "versioning": "dotted", "ring": { "owners": ["A", "B", "C", "D"] },
@@ -114,17 +114,21 @@ fn each_read_repair_option_has_its_effect() {
     let lossy = ("network.loss", "0.1");
     let no_hints = ("cluster.hints", r#""off""#);
     each_has_more_in_its_second_run(&[
-        ("read_repair", LOAD, &[lossy, ("cluster.read_repair", r#""off""#)], &[lossy], |p| p.sum(|s| s.repairs_sent)),
-        ("chance", LOAD, &[lossy, ("cluster.read_repair.chance", "0.1")], &[lossy], |p| p.sum(|s| s.repairs_sent)),
+        ("read_repair", LOAD, &[lossy, ("cluster.read_repair", r#""off""#)], &[lossy], |run| {
+            run.sum(|stats| stats.repairs_sent)
+        }),
+        ("chance", LOAD, &[lossy, ("cluster.read_repair.chance", "0.1")], &[lossy], |run| {
+            run.sum(|stats| stats.repairs_sent)
+        }),
         (
             "stand_ins",
             include_str!("../../../scenarios/not-found-at-first.json"),
             &[],
             &[("cluster.read_repair.stand_ins", r#""passed_over""#)],
-            |p| p.metric("stale.reads"),
+            |run| run.metric("stale.reads"),
         ),
-        ("useful", LOAD, &[no_hints, lossy, ("cluster.read_repair", r#""off""#)], &[no_hints, lossy], |p| {
-            p.sum(|s| s.repairs_useful)
+        ("useful", LOAD, &[no_hints, lossy, ("cluster.read_repair", r#""off""#)], &[no_hints, lossy], |run| {
+            run.sum(|stats| stats.repairs_useful)
         }),
     ]);
     let steps = script(
@@ -132,10 +136,11 @@ fn each_read_repair_option_has_its_effect() {
            { "at": "20ms", "client": "z", "get": { "key": "K", "via": "A", "r": 2 } }"#,
     );
     let mode = |mode| [("cluster.read_repair.mode", mode)];
-    let [eager, patient] = [r#""async""#, r#""blocking""#].map(|m| simulate(&steps, &mode(m)).latency_ms(1));
-    assert_eq!((eager, patient), (4.0, 6.0), "a blocking repair is waited for");
-    let one = steps.replace("\"r\": 2", "\"r\": 1");
-    let wait = |wait| simulate(&one, &[("cluster.read_repair.wait", wait)]).sum(|s| s.repairs_sent);
+    let [async_latency, blocking_latency] =
+        [r#""async""#, r#""blocking""#].map(|m| simulate(&steps, &mode(m)).latency_ms(1));
+    assert_eq!((async_latency, blocking_latency), (4.0, 6.0), "a blocking repair is waited for");
+    let single_reply = steps.replace("\"r\": 2", "\"r\": 1");
+    let wait = |wait| simulate(&single_reply, &[("cluster.read_repair.wait", wait)]).sum(|stats| stats.repairs_sent);
     assert_eq!(wait(r#""100us""#), 0.0, "answers that come later than that are not looked at");
     assert!(wait(r#""100ms""#) > 0.0);
 }
@@ -148,13 +153,13 @@ fn each_anti_entropy_option_has_its_effect() {
         .replace("\"script\": [", r#""script": [ { "at": "4s", "wipe": { "nodes": "n3" } }, "#);
     let fast = every(r#""500ms""#);
     each_has_more_in_its_second_run(&[
-        ("anti_entropy", LOAD, &[("cluster.anti_entropy", r#""off""#)], &[every(r#""1s""#)], |p| {
-            p.sum(|s| s.exchanges)
+        ("anti_entropy", LOAD, &[("cluster.anti_entropy", r#""off""#)], &[every(r#""1s""#)], |run| {
+            run.sum(|stats| stats.exchanges)
         }),
-        ("every", LOAD, &[every(r#""3s""#)], &[fast], |p| p.sum(|s| s.exchanges)),
-        ("depth", wiped, &[fast, ("cluster.anti_entropy.depth", "1")], &[fast], |p| p.sum(|s| s.hashes)),
-        ("throttle", wiped, &[fast, ("cluster.anti_entropy.throttle", r#""100B/s""#)], &[fast], |p| {
-            p.sum(|s| s.exchange_keys)
+        ("every", LOAD, &[every(r#""3s""#)], &[fast], |run| run.sum(|stats| stats.exchanges)),
+        ("depth", wiped, &[fast, ("cluster.anti_entropy.depth", "1")], &[fast], |run| run.sum(|stats| stats.hashes)),
+        ("throttle", wiped, &[fast, ("cluster.anti_entropy.throttle", r#""100B/s""#)], &[fast], |run| {
+            run.sum(|stats| stats.exchange_keys)
         }),
     ]);
     each_makes_another_run(&[("pairs", LOAD, &[&[fast], &[fast, ("cluster.anti_entropy.pairs", r#""in_turn""#)]])]);
@@ -167,10 +172,10 @@ fn each_versioning_option_has_its_effect() {
            { "at": "20ms", "client": "z", "put": { "key": "K", "value": "v2", "via": "A", "context": "none" } },
            { "at": "40ms", "client": "z", "get": { "key": "K", "via": "B", "r": 3 } }"#,
     );
-    let with = |value: &str| simulate(&blind, &[("cluster.versioning", value)]).values(2);
-    assert_eq!(with(r#""dotted""#), ["v0", "v1", "v2"], "blind writes are siblings");
-    assert_eq!(with(r#""last_write_wins""#), ["v2"], "the last write wins");
-    let next = |next: &str| with(&format!(r#"{{"vector_clock": {{"next": "{next}"}}}}"#));
+    let read_values = |value: &str| simulate(&blind, &[("cluster.versioning", value)]).values(2);
+    assert_eq!(read_values(r#""dotted""#), ["v0", "v1", "v2"], "blind writes are siblings");
+    assert_eq!(read_values(r#""last_write_wins""#), ["v2"], "the last write wins");
+    let next = |next: &str| read_values(&format!(r#"{{"vector_clock": {{"next": "{next}"}}}}"#));
     assert_eq!(next("local_max"), ["v2"], "the coordinator counts on from what it has");
     assert_ne!(next("context"), ["v2"], "one clock for two values");
     let skewed = format!(r#"{{ "at": "0s", "skew": {{ "nodes": "A", "by": "10s" }} }}, {}"#, "STEPS");
@@ -200,13 +205,13 @@ fn each_versioning_option_has_its_effect() {
     };
     assert!(new_id(true).contains(&"v2".to_string()), "a wiped node is a new actor: {:?}", new_id(true));
     assert!(new_id(true).len() > new_id(false).len(), "an old one gives old dots again");
-    let many = (r#"{"vector_clock": {"max_entries": 2}}"#, r#""vector_clock""#);
+    let schemes = (r#"{"vector_clock": {"max_entries": 2}}"#, r#""vector_clock""#);
     each_has_more_in_its_second_run(&[(
         "max_entries",
         LOAD,
-        &[("cluster.versioning", many.1)],
-        &[("cluster.versioning", many.0)],
-        |p| p.sum(|s| s.clock_truncated),
+        &[("cluster.versioning", schemes.1)],
+        &[("cluster.versioning", schemes.0)],
+        |run| run.sum(|stats| stats.clock_truncated),
     )]);
     let tick = |tick| ("cluster.versioning", tick);
     each_makes_another_run(&[(
@@ -239,8 +244,8 @@ fn no_dot_is_reused_while_a_write_waits_for_storage() {
 fn each_coordination_option_has_its_effect() {
     let writer = |writer| ("cluster.coordination.write_coordinator", writer);
     each_has_more_in_its_second_run(&[
-        ("contacted", LOAD, &[writer(r#""contacted""#)], &[], |p| p.sum(|s| s.forwarded)),
-        ("first", LOAD, &[], &[writer(r#""first""#)], |p| p.sum(|s| s.forwarded)),
+        ("contacted", LOAD, &[writer(r#""contacted""#)], &[], |run| run.sum(|stats| stats.forwarded)),
+        ("first", LOAD, &[], &[writer(r#""first""#)], |run| run.sum(|stats| stats.forwarded)),
     ]);
     each_makes_another_run(&[("fastest_reader", LOAD, &[&[], &[writer(r#""fastest_reader""#)]])]);
     let lost = script(
@@ -252,18 +257,19 @@ fn each_coordination_option_has_its_effect() {
     let strict = ("cluster.replication.quorum", r#""strict""#);
     let timeout = |timeout| simulate(&lost, &[strict, ("cluster.coordination.timeout", timeout)]).latency_ms(0);
     assert_eq!((timeout(r#""200ms""#), timeout(r#""1s""#)), (202.0, 1_002.0), "then the client is told");
-    // C takes the write over, and D, which owns no copy, does not hear of it: D passes it on to another owner.
-    let passed_on = script(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "D" } }"#);
-    let deaf = ("network.links", r#"[ { "from": "C", "to": "D", "loss": 1 }, { "from": "B", "to": "D", "loss": 1 } ]"#);
+    // C coordinates the write, but D, which owns no replica, never learns of that and forwards it to another owner.
+    let forwarded = script(r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "D" } }"#);
+    let lossy_links =
+        ("network.links", r#"[ { "from": "C", "to": "D", "loss": 1 }, { "from": "B", "to": "D", "loss": 1 } ]"#);
     for writer in ["any_of_list", "first", "contacted"] {
         let writer = format!("{writer:?}");
         let set = [
-            deaf,
+            lossy_links,
             ("cluster.replication.quorum", r#""strict""#),
             ("cluster.coordination.write_coordinator", &writer),
             ("cluster.coordination.timeout", r#""5s""#),
         ];
-        let stats = &simulate(&passed_on, &set).end.nodes;
+        let stats = &simulate(&forwarded, &set).end.nodes;
         assert_eq!(stats[3].puts_coordinated, u64::from(writer == r#""contacted""#), "{writer}");
         assert!(stats.iter().map(|stats| stats.puts_coordinated).sum::<u64>() > 0);
     }
@@ -278,7 +284,7 @@ fn each_coordination_option_has_its_effect() {
 
 #[test]
 fn each_quorum_option_has_its_effect() {
-    let n = |field, value| [(field, value)];
+    let override_one = |field, value| [(field, value)];
     let down = script(
         r#"{ "at": "0s", "crash": { "nodes": "C" } },
            { "at": "10ms", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 3 } },
@@ -293,11 +299,15 @@ fn each_quorum_option_has_its_effect() {
             .map(|step| format!("{:?}", step.outcome.expect("it is an operation")))
             .collect()
     };
-    let all = outcomes(&[]);
-    assert_eq!(all[0], "Ok", "a stand-in counts");
-    assert_ne!(all[1], "Ok", "a step's own quorum is strict");
-    assert_eq!(all[2], "Ok");
-    assert_ne!(outcomes(&n("cluster.replication.stand_in_acks", r#""ignore""#))[0], "Ok", "a stand-in does not count");
+    let defaults = outcomes(&[]);
+    assert_eq!(defaults[0], "Ok", "a stand-in counts");
+    assert_ne!(defaults[1], "Ok", "a step's own quorum is strict");
+    assert_eq!(defaults[2], "Ok");
+    assert_ne!(
+        outcomes(&override_one("cluster.replication.stand_in_acks", r#""ignore""#))[0],
+        "Ok",
+        "a stand-in does not count"
+    );
     let quick = script(
         r#"{ "at": "0s", "client": "y", "put": { "key": "K", "value": "v1", "via": "A", "w": 1 } },
            { "at": "50ms", "client": "y", "get": { "key": "K", "via": "A" } },
@@ -305,22 +315,38 @@ fn each_quorum_option_has_its_effect() {
     );
     let latency = |set: Set<'_>, step| simulate(&quick, set).latency_ms(step);
     assert_eq!(latency(&[], 0), 2.0);
-    assert_eq!(latency(&n("cluster.replication.own_ack", r#""ignore""#), 0), 4.0, "others have to acknowledge");
-    assert_eq!(latency(&n("cluster.replication.r", "1"), 1), 2.0);
+    assert_eq!(
+        latency(&override_one("cluster.replication.own_ack", r#""ignore""#), 0),
+        4.0,
+        "others have to acknowledge"
+    );
+    assert_eq!(latency(&override_one("cluster.replication.r", "1"), 1), 2.0);
     assert_eq!(latency(&[], 1), 4.0);
     each_has_more_in_its_second_run(&[
-        ("n", LOAD, &n("cluster.replication.n", "2"), &[], |p| p.end.stored_keys.iter().sum::<u64>() as f64),
-        ("quorum", LOAD, &n("cluster.replication.quorum", r#""strict""#), &[], |p| p.sum(|s| s.hints_created)),
-        ("group r", LOAD, &n("clients.users.r", "1"), &n("clients.users.r", "3"), |p| p.metric("get.latency.mean")),
-        ("group w", LOAD, &n("clients.users.w", "1"), &n("clients.users.w", "3"), |p| p.metric("put.latency.mean")),
-        ("group n", LOAD, &[("clients.users.n", "2")], &[("clients.users.n", "3")], |p| p.sum(|s| s.writes)),
-        ("group quorum", LOAD, &n("clients.users.quorum", r#""strict""#), &[], |p| p.sum(|s| s.hints_created)),
+        ("n", LOAD, &override_one("cluster.replication.n", "2"), &[], |run| {
+            run.end.stored_keys.iter().sum::<u64>() as f64
+        }),
+        ("quorum", LOAD, &override_one("cluster.replication.quorum", r#""strict""#), &[], |run| {
+            run.sum(|stats| stats.hints_created)
+        }),
+        ("group r", LOAD, &override_one("clients.users.r", "1"), &override_one("clients.users.r", "3"), |run| {
+            run.metric("get.latency.mean")
+        }),
+        ("group w", LOAD, &override_one("clients.users.w", "1"), &override_one("clients.users.w", "3"), |run| {
+            run.metric("put.latency.mean")
+        }),
+        ("group n", LOAD, &[("clients.users.n", "2")], &[("clients.users.n", "3")], |run| {
+            run.sum(|stats| stats.writes)
+        }),
+        ("group quorum", LOAD, &override_one("clients.users.quorum", r#""strict""#), &[], |run| {
+            run.sum(|stats| stats.hints_created)
+        }),
         (
             "hints of a strict quorum",
             LOAD,
-            &n("cluster.replication.quorum", r#""strict""#),
+            &override_one("cluster.replication.quorum", r#""strict""#),
             &[("cluster.replication.quorum", r#""strict""#), ("cluster.replication.stand_in_acks", r#""ignore""#)],
-            |p| p.sum(|s| s.hints_delivered),
+            |run| run.sum(|stats| stats.hints_delivered),
         ),
     ]);
 }
@@ -341,17 +367,17 @@ fn each_option_of_a_script_step_has_its_effect() {
     assert_terms(&violations[0], &["latency:", "at least 1s", "2ms"]);
     let plus = |plus| simulate(&steps, &[("script.g.plus", plus)]).end.ended_at.0;
     assert!(plus(r#"{"uniform": {"min": "1s", "max": "2s"}}"#) >= plus(r#""10ms""#) + 990_000_000);
-    let looks = script(
+    let inspections = script(
         r#"{ "name": "p", "at": "0s", "client": "y",
              "put": { "key": "K", "value": "v1", "via": "A", "legs": { "write_request": { "B": "lost" }, "forward": { "D": "lost" } } } },
            { "at": "400ms", "inspect": { "key": "K" } }, { "at": "400ms", "inspect": { "node": "B" } }"#,
     );
-    let looks = simulate(&looks, &[]);
-    assert_eq!(looks.values(1)[..3], ["A has v1", "B has v0", "C has v1"]);
-    assert_eq!(looks.values(2), ["members [A, B, C, D]", "suspects []"]);
-    assert_eq!(looks.end.notices.len(), 1, "{:?}", looks.end.notices);
-    assert_terms(&looks.end.notices[0], &["step p", "forward", "D"]);
-    // One round of each background task, and what it does.
+    let inspections = simulate(&inspections, &[]);
+    assert_eq!(inspections.values(1)[..3], ["A has v1", "B has v0", "C has v1"]);
+    assert_eq!(inspections.values(2), ["members [A, B, C, D]", "suspects []"]);
+    assert_eq!(inspections.end.notices.len(), 1, "{:?}", inspections.end.notices);
+    assert_terms(&inspections.end.notices[0], &["step p", "forward", "D"]);
+    // Runs one round of a background task, and returns whether B has the write afterwards.
     let task = |task: &str, switch: (&str, &str)| {
         let steps = script(&format!(
             r#"{{ "at": "0s", "for": "100ms", "crash": {{ "nodes": "B" }} }},
@@ -366,23 +392,24 @@ fn each_option_of_a_script_step_has_its_effect() {
                 .end;
         end.steps.iter().all(|step| step.broken.as_ref().is_none_or(Vec::is_empty))
     };
-    let entropy = ("cluster.anti_entropy", r#"{"every": "never"}"#);
+    let anti_entropy = ("cluster.anti_entropy", r#"{"every": "never"}"#);
     let off = ("cluster.anti_entropy", r#""off""#);
     assert!(task("hints", off), "a scan delivers the hint");
-    assert!(task("anti_entropy", entropy), "a comparison finds the key");
+    assert!(task("anti_entropy", anti_entropy), "a comparison finds the key");
     assert!(!task("gossip", off), "gossip does not");
-    // A step with the draws of an operation has its delays.
+    // A step that reuses an operation's `draws` has the same delays.
     let replay = script(
         r#"{ "at": "0s", "client": "a", "get": { "key": "K", "via": "A" } },
            { "name": "b", "at": "1s", "client": "b", "get": { "key": "K", "via": "A" } }"#,
     );
     let jitter = ("network.within_region", r#"{"exponential": {"mean": "5ms"}}"#);
-    let [own, given] = [simulate(&replay, &[jitter]), simulate(&replay, &[jitter, ("script.b.draws", r#""a/1#0""#)])];
-    assert_ne!(own.latency_ms(0), own.latency_ms(1));
-    assert_eq!(given.latency_ms(0), given.latency_ms(1), "the step has the draws of the operation");
+    let [independent, replayed] =
+        [simulate(&replay, &[jitter]), simulate(&replay, &[jitter, ("script.b.draws", r#""a/1#0""#)])];
+    assert_ne!(independent.latency_ms(0), independent.latency_ms(1));
+    assert_eq!(replayed.latency_ms(0), replayed.latency_ms(1), "the step has the draws of the operation");
 }
 
-/// Four nodes with a range each, other settings, and the steps put in.
+/// Builds a scenario that runs `steps` with the given `cluster` fields and 1 ms messages.
 fn script_with(cluster: &str, steps: &str) -> String {
     format!(
         r#"{{ "version": 1, "settle": "5s", "cluster": {{ {cluster} }},

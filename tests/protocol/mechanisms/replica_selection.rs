@@ -1,4 +1,4 @@
-//! Which replicas a request asks, and when a read is hedged.
+//! Tests which replicas a request is sent to, and when a read is hedged.
 
 use crate::common::{run_file, run_text, scenario_text};
 
@@ -8,12 +8,12 @@ fn the_nearest_region_is_that_with_the_shortest_round_trip() {
     assert_eq!(run_text(&scenario_text("reads/lopsided"), &["duration=1s"]).metric("get.latency.max_ms"), 40.0);
 }
 
-/// Reads take 25 ms and an exponential 0.5 ms.
+/// Reads take 25 ms plus an exponential delay with mean 0.5 ms.
 #[test]
 fn a_hedge_at_a_percentile_fires_for_the_slower_reads_even_if_latencies_are_close() {
     for (hedge, tries) in [("clients.users.hedge=90p", 1.1), ("clients.users.hedge=50p", 1.5)] {
-        let answer = run_text(&scenario_text("reads/narrow-hedge"), &[hedge, "warmup=10s", "duration=40s"]);
-        assert!((answer.metric("get.tries") - tries).abs() < 0.03, "{hedge}: {}", answer.metric("get.tries"));
+        let run = run_text(&scenario_text("reads/narrow-hedge"), &[hedge, "warmup=10s", "duration=40s"]);
+        assert!((run.metric("get.tries") - tries).abs() < 0.03, "{hedge}: {}", run.metric("get.tries"));
     }
 }
 

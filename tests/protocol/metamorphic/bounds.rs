@@ -1,4 +1,4 @@
-//! Bounds that any run obeys. Each is also reached, so that a cluster that does too little fails as well.
+//! Tests bounds that hold for every run. Each bound must also be reached, so that a cluster that does too little fails.
 
 use std::collections::BTreeMap;
 
@@ -14,38 +14,41 @@ use super::{metric, run, run_watched};
 
 #[test]
 fn an_overloaded_node_serves_what_its_workers_can() {
-    for mut draws in cases(16) {
-        let (count, workers, service_ms) = (draws.number(4..=6), draws.number(1..=2), draws.number(80..=120));
-        let (workers_per, queues) = draws.one_of(&[("node", 1), ("partition", 2)]);
+    for mut rng in cases(16) {
+        let (count, workers, service_ms) = (rng.number(4..=6), rng.number(1..=2), rng.number(80..=120));
+        let (workers_per, queues) = rng.one_of(&[("node", 1), ("partition", 2)]);
         let scenario = json!({
-            "version": 1, "seed": draws.seed, "duration": "4s", "script": draws.faults(3),
+            "version": 1, "seed": rng.seed, "duration": "4s", "script": rng.faults(3),
             "cluster": {
-                "nodes": draws.nodes(count), "ring": { "equal_partitions": { "per_node": 2, "assignment": "striped" } },
-                "placement": { "by_capacity": false, "spread": draws.one_of(&["nodes", "partitions"]) },
+                "nodes": rng.nodes(count), "ring": { "equal_partitions": { "per_node": 2, "assignment": "striped" } },
+                "placement": { "by_capacity": false, "spread": rng.one_of(&["nodes", "partitions"]) },
                 "replication": { "r": 3, "quorum": "strict" }, "read_repair": "off", "anti_entropy": "off",
                 "storage": { "read": format!("{service_ms}ms"), "workers": workers, "workers_per": workers_per,
-                    "queue": draws.choice(json!([{}, { "limit": 20 }, { "expire_after": "500ms" }])) }
+                    "queue": rng.choice(json!([{}, { "limit": 20 }, { "expire_after": "500ms" }])) }
             },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "500/s" } }, "mix": { "get": 1 } }]
         });
         let run = run(&scenario, &[]);
         for node in (0..count).map(NodeId) {
             let capacity = scenario["cluster"]["nodes"][node.index()]["capacity"].as_f64().unwrap();
-            let most = f64::from(workers * queues) * capacity * 4_000.0 / f64::from(service_ms);
+            let max_reads = f64::from(workers * queues) * capacity * 4_000.0 / f64::from(service_ms);
             let served = run.stats(&Scope { nodes: Some(vec![node]), ..Scope::default() }).reads as f64;
-            // Faults touch the first three nodes.
-            let least = if node.0 < 3 { 0.0 } else { 0.9 * most };
-            assert!((least..=most).contains(&served), "node {node} served {served} of {most}\n{scenario}");
+            // Faults affect only the first three nodes.
+            let min_reads = if node.0 < 3 { 0.0 } else { 0.9 * max_reads };
+            assert!(
+                (min_reads..=max_reads).contains(&served),
+                "node {node} served {served} of {max_reads}\n{scenario}"
+            );
         }
     }
 }
 
-/// Five to seven nodes with 1,000 keys of 1 kB, a spare, and next to no load.
-fn idle_cluster(draws: &mut Draws) -> Json {
-    let mut nodes = json!([{ "name": "n", "count": draws.number(5..=7) }]);
+/// Builds a cluster of five to seven nodes and a spare, with 1,000 keys of 1 kB and almost no load.
+fn idle_cluster(rng: &mut Draws) -> Json {
+    let mut nodes = json!([{ "name": "n", "count": rng.number(5..=7) }]);
     push(&mut nodes, json!({ "name": "new", "member": false }));
     json!({
-        "version": 1, "seed": draws.seed, "duration": "100s",
+        "version": 1, "seed": rng.seed, "duration": "100s",
         "cluster": { "nodes": nodes, "anti_entropy": "off" },
         "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/h" } }, "mix": { "get": 1 } }],
         "script": [{ "at": "1s", "join": { "node": "new", "via": "n3" } }]
@@ -54,17 +57,17 @@ fn idle_cluster(draws: &mut Draws) -> Json {
 
 #[test]
 fn joins_and_leaves_without_faults_cause_no_false_suspicion() {
-    for mut draws in cases(4) {
-        let mut scenario = idle_cluster(&mut draws);
+    for mut rng in cases(4) {
+        let mut scenario = idle_cluster(&mut rng);
         let detectors = json!(["phi", { "phi": { "heartbeats": "gossiped" } }, "ping", "gossiped"]);
-        scenario["cluster"]["detector"] = detectors[draws.seed as usize % 4].clone();
-        scenario["script"][0]["at"] = draws.ms(30_000..=60_000).into();
-        push(&mut scenario["script"], json!({ "at": draws.ms(0..=60_000), "leave": { "node": "n4" } }));
+        scenario["cluster"]["detector"] = detectors[rng.seed as usize % 4].clone();
+        scenario["script"][0]["at"] = rng.ms(30_000..=60_000).into();
+        push(&mut scenario["script"], json!({ "at": rng.ms(0..=60_000), "leave": { "node": "n4" } }));
         assert_eq!(metric(&run(&scenario, &[]), "detection.false_positive"), 0.0, "{scenario}");
     }
 }
 
-/// The second and the size of each message of a leg that carries values, by the node at one of its ends.
+/// Records the time in seconds and the size of each message of `leg` that carries values, by sender or by receiver.
 struct Traffic {
     leg: Leg,
     by_receiver: bool,
@@ -88,7 +91,8 @@ impl Observer for Traffic {
 }
 
 impl Traffic {
-    /// In no interval is a node more than `burst` batches ahead of the rate, and some node has half the rate for a while.
+    /// Runs the scenario and asserts that no node exceeds `rate` by more than `burst` batches in any interval, and that
+    /// some node sustains half the rate.
     fn assert_throttled(mut self, scenario: &Json, rate: f64, burst: f64) {
         run_watched(scenario, &[], vec![&mut self]);
         let mut is_reached = false;
@@ -112,15 +116,15 @@ impl Traffic {
 
 #[test]
 fn all_streams_of_a_node_share_its_throttle() {
-    for mut draws in cases(12) {
-        let (mut scenario, rate) = (idle_cluster(&mut draws), draws.number(10_000..=40_000));
+    for mut rng in cases(12) {
+        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.number(10_000..=40_000));
 
         scenario["cluster"]["transfer"] = json!({  "throttle": format!("{rate}B/s"), "batch": "5kB" });
-        if draws.seed % 2 == 0 {
+        if rng.seed % 2 == 0 {
             scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4", "via": "n3" } }]);
         }
-        draws.faults(3).into_iter().for_each(|fault| push(&mut scenario["script"], fault));
-        // A batch that is sent again goes immediately and is paid for afterwards, and faults touch three receivers.
+        rng.faults(3).into_iter().for_each(|fault| push(&mut scenario["script"], fault));
+        // A retransmitted batch is sent immediately and charged afterwards, and faults affect three receivers.
         Traffic { leg: Leg::Transfer, by_receiver: false, batches: BTreeMap::new() }.assert_throttled(
             &scenario,
             rate.into(),
@@ -131,14 +135,14 @@ fn all_streams_of_a_node_share_its_throttle() {
 
 #[test]
 fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
-    for mut draws in cases(6) {
-        let (mut scenario, rate) = (idle_cluster(&mut draws), draws.number(30_000..=60_000));
-        let (by_receiver, throttle) = (draws.seed % 2 == 0, json!(format!("{rate}B/s")));
+    for mut rng in cases(6) {
+        let (mut scenario, rate) = (idle_cluster(&mut rng), rng.number(30_000..=60_000));
+        let (by_receiver, throttle) = (rng.seed % 2 == 0, json!(format!("{rate}B/s")));
         scenario["cluster"]["hints"] =
             json!({ "throttle": if by_receiver { json!({ "shared": throttle }) } else { throttle } });
         scenario["clients"] = json!([{ "name": "app", "stop": "4s", "arrival": { "open": { "rate": "500/s" } }, "keys": "new", "mix": { "put": 1 } }]);
         scenario["script"] = json!([{ "at": "0s", "for": "5s", "crash": { "nodes": ["n1", "n2"] } }]);
-        // Each of up to five holders may begin at the same time.
+        // Up to five hint holders may start at the same time.
         let burst = if by_receiver { 5.0 } else { 2.0 };
         Traffic { leg: Leg::Hint, by_receiver, batches: BTreeMap::new() }.assert_throttled(
             &scenario,
@@ -148,17 +152,18 @@ fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
     }
 }
 
-/// One node sends all in a leave, and one receives all in a join. Streams get at most 90 % of its disk.
+/// In a leave one node sends all the data, and in a join one node receives it all. Streams get at most 90 % of its
+/// disk.
 #[test]
 #[ignore = "slow"]
 fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
-    for mut draws in cases(4) {
-        let (mut scenario, disk) = (idle_cluster(&mut draws), draws.number(20..=40));
+    for mut rng in cases(4) {
+        let (mut scenario, disk) = (idle_cluster(&mut rng), rng.number(20..=40));
         (scenario["sample"], scenario["duration"]) = (json!(1_000), json!("1000s"));
         let cluster = &mut scenario["cluster"];
         (cluster["data"], cluster["ring"]) = (json!("10GB"), json!({ "random_tokens": { "per_node": 32 } }));
         cluster["storage"] = json!({ "throughput": format!("{disk}MB/s") });
-        if draws.seed % 2 == 0 {
+        if rng.seed % 2 == 0 {
             scenario["script"] = json!([{ "at": "1s", "leave": { "node": "n4" } }]);
         }
         let run = run(&scenario, &[]);
@@ -167,13 +172,13 @@ fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
     }
 }
 
-/// `movement.ratio` cannot show this, since it takes the new ring as given.
+/// `movement.ratio` cannot show this, because it takes the new ring as given.
 #[test]
 fn a_join_moves_what_the_new_node_holds_and_little_else() {
-    for mut draws in cases(12) {
-        let mut scenario = idle_cluster(&mut draws);
-        // A stolen partition can bring a third node into the lists before it; a new token cannot.
-        let (ring, spread, excess) = match draws.seed % 3 {
+    for mut rng in cases(12) {
+        let mut scenario = idle_cluster(&mut rng);
+        // Taking over a partition can add a third node to the preceding preference lists; adding a token cannot.
+        let (ring, spread, excess) = match rng.seed % 3 {
             0 => (json!({ "random_tokens": { "per_node": 64 } }), "nodes", 1.0),
             1 => (json!("equal_partitions"), "nodes", 1.1),
             _ => (json!({ "equal_partitions": { "partitions": 64, "assignment": "claimed" } }), "partitions", 1.0),

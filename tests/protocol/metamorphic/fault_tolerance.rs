@@ -1,5 +1,5 @@
-//! A cluster tolerates the faults that it should. The auditor accepts any failure that has a cause, so it cannot show
-//! this.
+//! Tests that a cluster tolerates the faults it is designed for. The auditor cannot check this, because it accepts any
+//! failure that has a cause.
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::ids::NodeId;
@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::generator::{Draws, STORES, cases};
 use super::{metric, run_watched};
 
-/// Each suspicion, as the node that has it and its suspect.
+/// Records each suspicion as `[suspecting node, suspect]`.
 #[derive(Default)]
 struct Suspicions(Vec<[NodeId; 2]>);
 
@@ -26,36 +26,37 @@ impl Observer for Suspicions {
     }
 }
 
-/// What a store would decide. The detector `gossiped` is left out, since it spreads the opinions of a faulty node.
-fn mechanisms(draws: &mut Draws) -> Json {
+/// Samples the options that a store would otherwise set. The `gossiped` detector is excluded, because it spreads a
+/// faulty node's suspicions.
+fn mechanisms(rng: &mut Draws) -> Json {
     json!({
-        "detector": draws.choice(json!(["local", "phi", "ping", "perfect"])),
-        "replication": { "quorum": draws.one_of(&["sloppy", "strict"]) },
-        "reads": draws.choice(json!([{}, { "ask": "needed" }, { "ask": "needed", "hedge": "5ms", "digests": true }])),
-        "coordination": { "suspects": draws.one_of(&["asked", "skipped"]), "unavailable": draws.one_of(&["tried", "at_once"]),
-            "write_coordinator": draws.one_of(&["any_of_list", "first", "polled"]) }
+        "detector": rng.choice(json!(["local", "phi", "ping", "perfect"])),
+        "replication": { "quorum": rng.one_of(&["sloppy", "strict"]) },
+        "reads": rng.choice(json!([{}, { "ask": "needed" }, { "ask": "needed", "hedge": "5ms", "digests": true }])),
+        "coordination": { "suspects": rng.one_of(&["asked", "skipped"]), "unavailable": rng.one_of(&["tried", "at_once"]),
+            "write_coordinator": rng.one_of(&["any_of_list", "first", "polled"]) }
     })
 }
 
-/// Quorums of three copies tolerate any fault of one node.
+/// With three replicas, quorums tolerate any fault of a single node.
 #[test]
 fn one_faulty_node_fails_no_request_through_the_others_and_gets_none_of_them_suspected() {
-    let mut noticed = 0;
-    for mut draws in cases(35) {
-        let (count, store) = (draws.one_of(&[4, 8]), STORES[draws.seed as usize % STORES.len()]);
+    let mut detected = 0;
+    for mut rng in cases(35) {
+        let (count, store) = (rng.one_of(&[4, 8]), STORES[rng.seed as usize % STORES.len()]);
         let healthy: Vec<String> = (2..=count).map(|node| format!("n{node}")).collect();
         let faults = json!([
             { "crash": { "nodes": "n1" } }, { "crash": { "nodes": "n1", "silent": true, "disk": "lost" } },
             { "pause": { "nodes": "n1" } }, { "cut": { "between": ["n1", healthy] } }, { "cut": { "from": healthy, "to": "n1" } },
             { "cut": { "from": "n1", "to": healthy } }, { "slow": { "nodes": "n1", "network": 100 } }
         ]);
-        let mut fault = faults[draws.seed as usize % 7].clone();
-        // The clients begin later, so that no write is in the hands of the node as it fails.
-        (fault["at"], fault["for"]) = (json!("1s"), draws.ms(2_000..=25_000).into());
-        let mut cluster = if store.is_some() { json!({}) } else { mechanisms(&mut draws) };
+        let mut fault = faults[rng.seed as usize % 7].clone();
+        // The clients start after the fault, so that the node is not handling a write when it fails.
+        (fault["at"], fault["for"]) = (json!("1s"), rng.ms(2_000..=25_000).into());
+        let mut cluster = if store.is_some() { json!({}) } else { mechanisms(&mut rng) };
         cluster["nodes"] = json!(count);
         let scenario = json!({
-            "version": 1, "seed": draws.seed, "store": store, "duration": "30s", "settle": "5s", "cluster": cluster,
+            "version": 1, "seed": rng.seed, "store": store, "duration": "30s", "settle": "5s", "cluster": cluster,
             "script": [fault], "network": { "within_region": { "uniform": { "min": "200us", "max": "2ms" } } },
             "clients": [{ "name": "app", "start": "1001ms", "arrival": { "open": { "rate": "10/s" } }, "r": "quorum", "w": "quorum",
                 "routing": { "load_balancer": { "among": healthy } }, "mix": { "get": 1, "put": 1 } }]
@@ -64,7 +65,7 @@ fn one_faulty_node_fails_no_request_through_the_others_and_gets_none_of_them_sus
         let run = run_watched(&scenario, &[], vec![&mut suspicions]);
         assert_eq!(metric(&run, "ops.success"), 1.0, "{scenario}");
         assert!(suspicions.0.iter().all(|pair| pair.contains(&NodeId(0))), "{:?}\n{scenario}", suspicions.0);
-        noticed += u32::from(!suspicions.0.is_empty());
+        detected += u32::from(!suspicions.0.is_empty());
     }
-    assert!(noticed >= 10, "only {noticed} faults were noticed");
+    assert!(detected >= 10, "only {detected} faults were noticed");
 }

@@ -1,4 +1,5 @@
-//! Every command, fault and mechanism meets every other in some run, and the auditor accepts all those runs.
+//! Pairwise testing: every pair of commands, faults and mechanisms occurs in some run, and the auditor accepts all
+//! runs.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use serde_json::{Value as Json, json};
 use super::generator::{Draws, cases, push};
 use crate::common::{config_of, folder, load_text, read, root};
 
-/// A run has one value of each of these fields.
+/// Returns the candidate values of each field. A run uses one value per field.
 fn choices() -> Json {
     json!({
         "cluster.versioning": ["vector_clock", "dotted", "last_write_wins", "newest_sibling"],
@@ -31,7 +32,7 @@ fn choices() -> Json {
     })
 }
 
-/// A run has each of these steps with a chance of a third.
+/// Returns the candidate script steps. A run includes each with probability 1/3.
 fn steps() -> Json {
     json!([
         { "for": "1s", "crash": { "nodes": "n1", "disk": "tail_lost" } },
@@ -56,47 +57,47 @@ fn steps() -> Json {
     ])
 }
 
-/// A field with its value, or a step.
+/// A field path and its value, or a step and an empty string.
 type Feature = (String, String);
 
 fn all_features() -> Vec<Feature> {
-    let mut all: Vec<Feature> =
+    let mut features: Vec<Feature> =
         steps().as_array().unwrap().iter().map(|step| (step.to_string(), String::new())).collect();
     for (path, values) in choices().as_object().unwrap() {
-        all.extend(values.as_array().unwrap().iter().map(|value| (path.clone(), value.to_string())));
+        features.extend(values.as_array().unwrap().iter().map(|value| (path.clone(), value.to_string())));
     }
-    all
+    features
 }
 
-/// Runs a drawn scenario. Returns its features, and the violations of the properties that it guarantees.
-fn audit(mut draws: Draws) -> (BTreeSet<Feature>, Vec<String>) {
+/// Runs a random scenario, and returns its features and any violations of the properties it guarantees.
+fn audit(mut rng: Draws) -> (BTreeSet<Feature>, Vec<String>) {
     let mut scenario = json!({
-        "version": 1, "seed": draws.seed, "duration": "4s", "settle": "20s", "script": [], "expect": [{ "property": "all" }],
+        "version": 1, "seed": rng.seed, "duration": "4s", "settle": "20s", "script": [], "expect": [{ "property": "all" }],
         "cluster": { "nodes": 5, "spares": 2, "ring": { "equal_partitions": { "partitions": 16 } },
             "anti_entropy": { "every": "5s", "depth": 2, "throttle": "100kB/s" } },
         "network": { "within_region": { "uniform": { "min": "200us", "max": "3ms" } } },
         "clients": [{ "name": "app", "count": 3, "arrival": { "open": { "rate": "60/s" } }, "keys": { "zipf": { "count": 60 } },
             "mix": { "get": 4, "update": 2, "put": 2, "delete": 1 } }]
     });
-    let drawn = |(path, values): (&String, &Json)| (path.clone(), draws.choice(values.clone()).to_string());
-    let fields: Vec<Feature> = choices().as_object().unwrap().iter().map(drawn).collect();
+    let sample_field = |(path, values): (&String, &Json)| (path.clone(), rng.choice(values.clone()).to_string());
+    let fields: Vec<Feature> = choices().as_object().unwrap().iter().map(sample_field).collect();
     let mut features: BTreeSet<Feature> = fields.iter().cloned().collect();
     for mut step in steps().as_array().unwrap().iter().cloned() {
-        if draws.number(1..=3) == 1 {
+        if rng.number(1..=3) == 1 {
             features.insert((step.to_string(), String::new()));
-            step["at"] = draws.ms(500..=2_400).into();
+            step["at"] = rng.ms(500..=2_400).into();
             push(&mut scenario["script"], step);
         }
     }
     let set: Vec<(&str, &str)> = fields.iter().map(|(path, value)| (&path[..], &value[..])).collect();
     let loaded = load_text(&scenario.to_string(), &set);
     let checks = Checks::of(&expectations(&loaded).expect("they are valid"));
-    let run = simulate(&config_of(&loaded, 0, draws.seed), 0, &checks, false);
+    let run = simulate(&config_of(&loaded, 0, rng.seed), 0, &checks, false);
     assert!(run.findings.len() > 30, "the contracts of the mechanisms are guaranteed");
     let overrides: Vec<String> = set.iter().map(|(path, value)| format!("--set '{path}={value}'")).collect();
     let violated = run.findings.iter().filter(|(_, finding)| matches!(finding, Finding::Violated { .. }));
-    let described = |found| format!("seed {}: {found:?}\n{scenario} {}", draws.seed, overrides.join(" "));
-    (features, violated.map(described).collect())
+    let describe = |found| format!("seed {}: {found:?}\n{scenario} {}", rng.seed, overrides.join(" "));
+    (features, violated.map(describe).collect())
 }
 
 #[test]
@@ -104,15 +105,17 @@ fn audit(mut draws: Draws) -> (BTreeSet<Feature>, Vec<String>) {
 fn every_pair_of_features_occurs_in_a_random_run_that_violates_no_invariant() {
     let (runs, violations): (Vec<_>, Vec<_>) = cases(150).map(audit).unzip();
     assert!(violations.concat().is_empty(), "{}", violations.concat().join("\n"));
-    let all = all_features();
-    let pairs =
-        all.iter().flat_map(|one| all.iter().filter(move |other| one.0 < other.0).map(move |other| [one, other]));
-    let unmet: Vec<_> = pairs.filter(|pair| !runs.iter().any(|run| pair.iter().all(|one| run.contains(one)))).collect();
-    assert!(unmet.is_empty(), "these never meet: {unmet:#?}");
+    let features = all_features();
+    let pairs = features
+        .iter()
+        .flat_map(|first| features.iter().filter(move |second| first.0 < second.0).map(move |second| [first, second]));
+    let uncovered: Vec<_> =
+        pairs.filter(|pair| !runs.iter().any(|run| pair.iter().all(|feature| run.contains(feature)))).collect();
+    assert!(uncovered.is_empty(), "these never meet: {uncovered:#?}");
 }
 
-/// N changes between two tries of a forwarded write (206), or while a sole owner waits to remove a tombstone (1098). A
-/// coordinator loses its range while it stores its own copy first (223).
+/// N changes between two attempts of a forwarded write (seed 206), or while a sole owner waits to remove a tombstone
+/// (1098). A coordinator loses its range while it stores its own copy first (223).
 #[test]
 fn replica_sets_that_change_during_a_request_cause_no_false_invariant_violation() {
     for seed in [206, 223, 1_098] {

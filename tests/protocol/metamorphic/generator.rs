@@ -1,4 +1,4 @@
-//! Generates random scenarios: unequal nodes, queues that fill, and faults that overlap on a few nodes.
+//! Generates random scenarios with unequal nodes, queues that fill up, and overlapping faults on a few nodes.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 pub const STORES: [Option<&str>; 5] =
     [None, Some("cassandra-4.1"), Some("riak-3"), Some("scylladb-6"), Some("cassandra-5.0")];
 
-/// The random choices of one case.
+/// The random number generator for one test case.
 pub struct Draws {
     pub seed: u64,
     stream: Stream,
@@ -35,7 +35,7 @@ impl Draws {
         choices[self.stream.below(choices.len() as u64) as usize].clone()
     }
 
-    /// One member of a JSON list.
+    /// Returns a random element of a JSON array.
     pub fn choice(&mut self, choices: Json) -> Json {
         self.one_of(choices.as_array().expect("it is a list"))
     }
@@ -44,18 +44,19 @@ impl Draws {
         format!("{}ms", self.number(range))
     }
 
-    /// Nodes `n1` … of unequal capacities.
+    /// Returns nodes `n1` … with random capacities.
     pub fn nodes(&mut self, count: u32) -> Vec<Json> {
         (1..=count).map(|node| json!({ "name": format!("n{node}"), "capacity": self.one_of(&[1, 1, 2]) })).collect()
     }
 
-    /// [`Draws::scenario_of`] each store in turn.
+    /// Calls [`Self::scenario_for_store`] with a store that rotates with the seed.
     pub fn scenario(&mut self) -> Json {
         let stores = [None, Some("riak-3"), Some("cassandra-4.1"), None, Some("scylladb-6")];
         self.scenario_of(stores[self.seed as usize % stores.len()])
     }
 
-    /// Clients run for 6 s, and all faults are over by then. A burst of load fills the queues as the faults begin.
+    /// Generates a scenario in which clients run for 6 s and all faults end by then. A burst of load fills the queues
+    /// as the faults begin.
     pub fn scenario_of(&mut self, store: Option<&str>) -> Json {
         let count = self.number(3..=6);
         let burst = json!({ "from": "800ms", "for": "1s", "factor": 8 });
@@ -83,7 +84,7 @@ impl Draws {
         scenario
     }
 
-    /// What a store would decide.
+    /// Samples the options that a store would otherwise set.
     fn mechanisms(&mut self, scenario: &mut Json) {
         scenario["network"]["connections"] = self.choice(json!(["off", "on", { "give_up_after": "1s" }]));
         let cluster = &mut scenario["cluster"];
@@ -101,7 +102,8 @@ impl Draws {
         cluster["storage"]["workers_per"] = self.choice(json!(["node", "partition"]));
     }
 
-    /// Up to so many faults of `n1` and `n2` that begin between 1 and 3 s. A script may not crash a named node that is down.
+    /// Returns up to `count` faults of `n1` and `n2` that begin between 1 and 3 s. Repeated crashes are dropped,
+    /// because a script may not crash a named node that is down.
     pub fn faults(&mut self, count: u32) -> Vec<Json> {
         let mut crashed = BTreeSet::new();
         let faults = (0..count).map(|_| self.fault());
@@ -125,13 +127,13 @@ impl Draws {
         step
     }
 
-    /// Adds a join, a leave or a replacement among the faults, or nothing.
+    /// Randomly adds a join, a leave, a replacement or nothing to the script, around the time of the faults.
     pub fn change_members(&mut self, scenario: &mut Json) {
         let count = scenario["cluster"]["nodes"].as_array().expect("they are listed").len();
         let mut step = match self.number(0..=4) {
             0 => json!({ "join": { "node": "new", "via": "n3" } }),
             1 if count > 3 => json!({ "leave": { "node": "n2", "via": "n3" } }),
-            // ScyllaDB bans a replaced node, which would keep its hints and suspicions for ever.
+            // ScyllaDB bans a replaced node, which would then keep its hints and suspicions forever.
             2 if scenario["store"] != "scylladb-6" => {
                 json!({ "replace": { "node": "n2", "with": "new", "via": "n3" } })
             }
@@ -144,6 +146,6 @@ impl Draws {
     }
 }
 
-pub fn push(list: &mut Json, member: Json) {
-    list.as_array_mut().expect("it is a list").push(member);
+pub fn push(list: &mut Json, element: Json) {
+    list.as_array_mut().expect("it is a list").push(element);
 }

@@ -1,4 +1,4 @@
-//! The delay after which a coordinator hedges a read.
+//! Tests the delay after which a coordinator hedges a read.
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::{SimTime, Span};
@@ -28,7 +28,7 @@ impl Observer for Delays {
 fn delays_before(scenario: &Json, end: Span) -> Vec<(SimTime, Span)> {
     let mut delays = Delays::default();
     run_watched(scenario, &[], vec![&mut delays]);
-    delays.0.retain(|(at, _)| at.0 < end.0);
+    delays.0.retain(|(time, _)| time.0 < end.0);
     delays.0
 }
 
@@ -46,7 +46,7 @@ fn two_regions(seed: u64) -> Json {
 
 #[test]
 fn the_initial_hedge_delay_reflects_the_replicas_that_reads_ask() {
-    // A round trip and the disk, up to the edge of a bucket that is 20 % wide.
+    // A round trip plus the disk read, rounded up to the edge of a bucket that is 20 % wide.
     for (level, least_ms) in [("local_quorum", 4.0), ("quorum", 82.0)] {
         let mut scenario = two_regions(1);
         scenario["clients"][0]["r"] = level.into();
@@ -58,24 +58,24 @@ fn the_initial_hedge_delay_reflects_the_replicas_that_reads_ask() {
 
 #[test]
 fn a_client_group_does_not_affect_hedge_delays_before_it_starts() {
-    for mut draws in cases(8) {
-        let mut scenario = two_regions(draws.seed);
-        scenario["sample"] = draws.choice(json!([null, null, 2]));
-        scenario["cluster"]["storage"]["read"] = json!({ "exponential": { "mean": draws.ms(1..=9) } });
-        scenario["cluster"]["storage"]["throughput"] = draws.choice(json!(["unlimited", "10MB/s"]));
-        scenario["clients"][0]["r"] = draws.choice(json!(["local_quorum", "quorum", 2]));
-        scenario["script"] = draws.faults(2).into();
-        let [one, other] = [(); 2].map(|()| {
+    for mut rng in cases(8) {
+        let mut scenario = two_regions(rng.seed);
+        scenario["sample"] = rng.choice(json!([null, null, 2]));
+        scenario["cluster"]["storage"]["read"] = json!({ "exponential": { "mean": rng.ms(1..=9) } });
+        scenario["cluster"]["storage"]["throughput"] = rng.choice(json!(["unlimited", "10MB/s"]));
+        scenario["clients"][0]["r"] = rng.choice(json!(["local_quorum", "quorum", 2]));
+        scenario["script"] = rng.faults(2).into();
+        let [first, second] = [(); 2].map(|()| {
             let mut scenario = scenario.clone();
             let late = json!({
                 "name": "late", "start": "2s", "key_prefix": "late", "keys": { "uniform": { "count": 20 } },
-                "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1, "put": 1 }, "timeout": draws.ms(1..=40),
-                "r": draws.one_of(&["local_one", "quorum", "all"]), "w": draws.one_of(&["one", "each_quorum"]),
-                "value_size": format!("{}kB", draws.number(1..=500))
+                "arrival": { "open": { "rate": "20/s" } }, "mix": { "get": 1, "put": 1 }, "timeout": rng.ms(1..=40),
+                "r": rng.one_of(&["local_one", "quorum", "all"]), "w": rng.one_of(&["one", "each_quorum"]),
+                "value_size": format!("{}kB", rng.number(1..=500))
             });
             push(&mut scenario["clients"], late);
             delays_before(&scenario, Span::from_secs(2))
         });
-        assert!(one.len() > 20 && one == other, "{scenario}");
+        assert!(first.len() > 20 && first == second, "{scenario}");
     }
 }

@@ -1,7 +1,7 @@
-//! Tests that need no expected value: relations between two runs, bounds that any run obeys, and pure functions against
-//! their definitions. Inputs are drawn from seeds, and a failure prints its scenario.
+//! Tests that need no expected value: relations between two runs, bounds that hold for every run, and comparisons of
+//! pure functions with their definitions. Inputs are generated from seeds, and a failure prints its scenario.
 //!
-//! `RELATIONS_TIMES=10 cargo test metamorphic:: -- --include-ignored` draws ten times as many.
+//! `RELATIONS_TIMES=10 cargo test metamorphic:: -- --include-ignored` generates ten times as many cases.
 
 mod bounds;
 mod fault_tolerance;
@@ -41,7 +41,7 @@ fn metric(run: &Measured, path: &str) -> f64 {
     value.number().unwrap_or_else(|| panic!("{path} is {value:?}"))
 }
 
-/// Two runs of a scenario agree in all the metrics that `is_compared` selects by their paths.
+/// Asserts that two runs agree on every metric whose path `is_compared` accepts.
 fn assert_same_metrics(scenario: &Json, runs: [&Measured; 2], is_compared: impl Fn(&str) -> bool) {
     let mut pairs: BTreeMap<String, [Option<f64>; 2]> = BTreeMap::new();
     for (side, run) in runs.into_iter().enumerate() {
@@ -50,6 +50,6 @@ fn assert_same_metrics(scenario: &Json, runs: [&Measured; 2], is_compared: impl 
         }
     }
     assert!(pairs.len() > 20, "there are metrics to compare: {pairs:?}");
-    pairs.retain(|_, [one, other]| one != other);
+    pairs.retain(|_, [left, right]| left != right);
     assert!(pairs.is_empty(), "{pairs:?}\n{scenario}");
 }

@@ -1,4 +1,4 @@
-//! Changes of a scenario that should not affect clients leave their metrics unchanged.
+//! Tests that scenario changes that should not affect clients leave their metrics unchanged.
 
 use serde_json::json;
 
@@ -7,8 +7,8 @@ use super::{assert_same_metrics, run};
 
 #[test]
 fn commands_without_effect_get_a_notice_and_hold_up_no_later_step() {
-    for mut draws in cases(5) {
-        let mut scenario = draws.scenario_of(None);
+    for mut rng in cases(5) {
+        let mut scenario = rng.scenario_of(None);
         push(&mut scenario["cluster"]["nodes"], json!({ "name": "new", "member": false }));
         push(&mut scenario["script"], json!({ "at": "100ms", "join": { "node": "new", "via": "n3" } }));
         push(&mut scenario["script"], json!({ "name": "first", "at": "500ms", "inspect": { "node": "n3" } }));
@@ -26,8 +26,8 @@ fn commands_without_effect_get_a_notice_and_hold_up_no_later_step() {
 
 #[test]
 fn a_load_that_ends_after_recovery_gives_the_metrics_of_the_same_fixed_duration() {
-    for mut draws in cases(5) {
-        let mut scenario = draws.scenario_of(None);
+    for mut rng in cases(5) {
+        let mut scenario = rng.scenario_of(None);
         scenario["duration"] = json!({ "after_recovery": "6s", "at_most": "100s" });
         scenario["settle"] = json!("5s");
         let open_ended = run(&scenario, &[]);

@@ -1,4 +1,4 @@
-//! Every optimization gives the same metrics on and off. Each is turned off by a setting that has no other effect.
+//! Tests that optimizations do not change metrics. Each is disabled by an option that has no other effect.
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
@@ -10,15 +10,15 @@ use super::{assert_same_metrics, metric, run, run_watched};
 #[test]
 #[ignore = "slow"]
 fn counting_pings_instead_of_simulating_them_changes_no_metric() {
-    for mut draws in cases(30) {
-        let mut scenario = draws.scenario();
-        scenario["cluster"]["detector"] = json!({ "ping": { "every": draws.ms(100..=300), "timeout": draws.ms(80..=300), "failures": draws.number(1..=3) } });
-        // A fault that begins while a counted ping would be in flight is noticed one ping later, as the manual says.
+    for mut rng in cases(30) {
+        let mut scenario = rng.scenario();
+        scenario["cluster"]["detector"] = json!({ "ping": { "every": rng.ms(100..=300), "timeout": rng.ms(80..=300), "failures": rng.number(1..=3) } });
+        // As documented, a fault that begins while a counted ping would be in flight is detected one ping later.
         scenario["network"]["within_region"] = json!("10ns");
         // A stalled connection outlasts this cut by more than a second.
         push(&mut scenario["script"], json!({ "at": "7s", "for": "1900ms", "cut": { "from": "n1", "to": "n2" } }));
         scenario["duration"] = json!("12s");
-        if draws.seed % 2 == 0 {
+        if rng.seed % 2 == 0 {
             scenario["network"]["connections"] = json!({ "give_up_after": "1min", "give_up_suspects": false });
         }
         let (counted, simulated) = (run(&scenario, &[]), run(&scenario, &[("network.loss", "1e-15")]));
@@ -27,22 +27,22 @@ fn counting_pings_instead_of_simulating_them_changes_no_metric() {
     }
 }
 
-/// Tombstones that wait for all owners turn off `has_plain_reads` and `has_plain_writes`, and nobody deletes.
+/// Tombstones that wait for all owners disable `has_plain_reads` and `has_plain_writes`. The clients never delete.
 #[test]
 #[ignore = "slow"]
 fn fast_paths_of_requests_give_the_metrics_of_the_general_paths() {
-    for mut draws in cases(30) {
-        let mut scenario = draws.scenario_of(None);
-        draws.change_members(&mut scenario);
+    for mut rng in cases(30) {
+        let mut scenario = rng.scenario_of(None);
+        rng.change_members(&mut scenario);
         scenario["cluster"]["placement"]["spread"] = json!("racks");
-        let [short, long] = ["delete", "all_have_it"].map(|from| {
+        let [fast, general] = ["delete", "all_have_it"].map(|from| {
             run(&scenario, &[("cluster.deletes", &json!({ "tombstone": { "keep": "1h", "from": from } }).to_string())])
         });
-        assert_same_metrics(&scenario, [&short, &long], |_| true);
+        assert_same_metrics(&scenario, [&fast, &general], |_| true);
     }
 }
 
-/// Has all initial values made at the start, and each message sent the long way.
+/// Forces all initial values to be created at the start, and every message to take the general path.
 #[derive(Default)]
 struct Wiretap {
     initial_values: u32,
@@ -62,21 +62,21 @@ impl Observer for Wiretap {
 
 #[test]
 fn lazy_preloading_and_the_fast_path_of_messages_change_no_result() {
-    for mut draws in cases(20) {
-        let mut scenario = draws.scenario();
-        draws.change_members(&mut scenario);
+    for mut rng in cases(20) {
+        let mut scenario = rng.scenario();
+        rng.change_members(&mut scenario);
         scenario["settle"] = json!("40s");
-        if draws.seed % 2 == 0 {
-            // Clients of several regions have delays of their own.
+        if rng.seed % 2 == 0 {
+            // With several regions, clients have their own delays.
             (scenario["cluster"]["regions"], scenario["cluster"]["racks"]) = (json!(["east", "west"]), json!(2));
             scenario["cluster"]["replication"]["n"] = json!(3);
             scenario["network"]["between_regions"] = json!({ "exponential": { "mean": "20ms" } });
         }
-        let mut wiretap = Wiretap::default();
-        let (short, long) = (run(&scenario, &[]), run_watched(&scenario, &[], vec![&mut wiretap]));
-        assert!(wiretap.initial_values == 200 && wiretap.messages > 500, "{scenario}");
-        assert_same_metrics(&scenario, [&short, &long], |_| true);
-        assert_eq!(short.end(), long.end(), "{scenario}");
+        let mut observer = Wiretap::default();
+        let (fast, general) = (run(&scenario, &[]), run_watched(&scenario, &[], vec![&mut observer]));
+        assert!(observer.initial_values == 200 && observer.messages > 500, "{scenario}");
+        assert_same_metrics(&scenario, [&fast, &general], |_| true);
+        assert_eq!(fast.end(), general.end(), "{scenario}");
     }
 }
 
@@ -84,29 +84,30 @@ fn lazy_preloading_and_the_fast_path_of_messages_change_no_result() {
 #[ignore = "slow"]
 fn ending_a_run_once_it_has_settled_gives_the_metrics_of_the_full_run() {
     let mut ended_early = 0;
-    for mut draws in cases(40) {
-        let mut scenario = draws.scenario();
-        draws.change_members(&mut scenario);
+    for mut rng in cases(40) {
+        let mut scenario = rng.scenario();
+        rng.change_members(&mut scenario);
         scenario["settle"] = json!("200s");
-        scenario["cluster"]["anti_entropy"]["every"] = draws.ms(2_000..=30_000).into();
-        scenario["clients"][0]["mix"]["delete"] = draws.choice(json!([0, 0.3]));
-        if draws.seed % 2 == 0 {
-            // When all else is over, the least that can be left to settle is one copy of one key.
+        scenario["cluster"]["anti_entropy"]["every"] = rng.ms(2_000..=30_000).into();
+        scenario["clients"][0]["mix"]["delete"] = rng.choice(json!([0, 0.3]));
+        if rng.seed % 2 == 0 {
+            // Once everything else has settled, a single replica of one key is the least that can remain to be
+            // repaired.
             scenario["duration"] = json!("100s");
             push(&mut scenario["script"], json!({ "at": "99s", "wipe": { "nodes": "n3", "keys": ["k1"] } }));
         }
-        let (early, whole) = (run(&scenario, &[("measure.until_settled", "true")]), run(&scenario, &[]));
-        ended_early += u32::from(early.end().ended_at < whole.end().ended_at);
+        let (early, full) = (run(&scenario, &[("measure.until_settled", "true")]), run(&scenario, &[]));
+        ended_early += u32::from(early.end().ended_at < full.end().ended_at);
         // A lost write is vulnerable until the end of the run.
-        let has_lost = metric(&whole, "lost.writes") > 0.0;
+        let has_lost = metric(&full, "lost.writes") > 0.0;
         let grows = |path: &str| GROW_WITH_TIME.contains(&path) || has_lost && path.starts_with("vulnerability.");
-        assert_same_metrics(&scenario, [&early, &whole], |path| !grows(path));
-        assert_eq!(early.end().stored_keys, whole.end().stored_keys, "{scenario}");
+        assert_same_metrics(&scenario, [&early, &full], |path| !grows(path));
+        assert_eq!(early.end().stored_keys, full.end().stored_keys, "{scenario}");
     }
     assert!(ended_early > 20, "only {ended_early} runs took the shortcut");
 }
 
-/// Sums and means over the whole length of a run.
+/// Metrics that are sums or means over the whole run.
 const GROW_WITH_TIME: &[&str] = &[
     "run.events",
     "divergent_keys.mean",

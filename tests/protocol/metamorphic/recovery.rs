@@ -1,25 +1,26 @@
-//! Long after its faults, a cluster serves as one that had none.
+//! Tests that, long after its faults, a cluster behaves like one that had none.
 
 use serde_json::json;
 
 use super::generator::{cases, push};
 use super::{assert_same_metrics, metric, run};
 
-/// Each message and access of an operation has a draw of its own, so the late clients must see exactly the same.
+/// Each message and disk access of an operation has its own random sample, so the late clients must see identical
+/// results.
 #[test]
 #[ignore = "slow"]
 fn long_after_its_faults_a_cluster_performs_like_one_without_faults() {
     let (mut shed, mut hints) = (0, 0);
-    for mut draws in cases(80) {
-        let mut scenario = draws.scenario();
-        draws.change_members(&mut scenario);
+    for mut rng in cases(80) {
+        let mut scenario = rng.scenario();
+        rng.change_members(&mut scenario);
         (scenario["warmup"], scenario["duration"]) = (json!("300s"), json!("303s"));
-        // These are meant to remember: the snitch and the hedge their latencies, and Riak's fallbacks their hints.
+        // These keep state by design: the snitch and hedging remember latencies, and Riak's fallbacks keep their hints.
         scenario["cluster"]["reads"] = json!({ "order": "nearest", "hedge": "never" });
         if scenario["store"] == "riak-3" {
             scenario["cluster"]["hints"] = json!({ "deliver": { "idle": "20s" } });
         }
-        // A failed join is meant to stay failed.
+        // A failed join stays failed by design.
         scenario["cluster"]["transfer"]["source_crash_fails_join"] = json!(false);
         // An exchange would find writes in flight, and its keys would delay requests.
         scenario["cluster"]["anti_entropy"] = json!("off");
@@ -31,7 +32,7 @@ fn long_after_its_faults_a_cluster_performs_like_one_without_faults() {
         let mut without = scenario.clone();
         without["script"].as_array_mut().unwrap().retain(|step| step["for"].is_null());
 
-        let (healed, unharmed) = (run(&scenario, &[]), run(&without, &[]));
+        let (healed, fault_free) = (run(&scenario, &[]), run(&without, &[]));
         let compared = [
             "get.",
             "put.",
@@ -45,7 +46,9 @@ fn long_after_its_faults_a_cluster_performs_like_one_without_faults() {
             "divergent_keys.end",
             "gossip.agreement.end",
         ];
-        assert_same_metrics(&scenario, [&healed, &unharmed], |path| compared.iter().any(|it| path.starts_with(it)));
+        assert_same_metrics(&scenario, [&healed, &fault_free], |path| {
+            compared.iter().any(|prefix| path.starts_with(prefix))
+        });
         assert!(metric(&healed, "ops.success") > 0.9, "{scenario}");
         for node in &healed.end().nodes {
             shed += node.queue_refused + node.queue_expired;

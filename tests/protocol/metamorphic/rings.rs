@@ -1,4 +1,4 @@
-//! Preference lists and the owners after a change against their definitions, with which the ring shares no code.
+//! Compares preference lists and ownership after membership changes with independent reference implementations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,37 +9,38 @@ use dynamo_sim::ring::{
 
 use super::generator::{Draws, cases};
 
-/// Members in uneven racks and regions, and two spares.
-fn config(draws: &mut Draws, members: u32, kind: RingKind) -> Config {
-    let (racks, regions) = (draws.number(1..=6), draws.number(1..=3));
-    let racks = (0..members + 2).map(|_| draws.number(0..=racks - 1));
+/// Builds a ring configuration with members in uneven racks and regions, and two spares.
+fn config(rng: &mut Draws, members: u32, kind: RingKind) -> Config {
+    let (racks, regions) = (rng.number(1..=6), rng.number(1..=3));
+    let racks = (0..members + 2).map(|_| rng.number(0..=racks - 1));
     Config {
         nodes: racks.map(|rack| NodeSpec { capacity: 1.0, rack, region: rack % regions }).collect(),
         kind,
         hash: HashKind::Md5,
-        boundary: draws.one_of(&[Boundary::AtOrAfter, Boundary::After]),
-        spread: draws.one_of(&[Spread::Regions, Spread::Racks, Spread::Nodes, Spread::Partitions]),
+        boundary: rng.one_of(&[Boundary::AtOrAfter, Boundary::After]),
+        spread: rng.one_of(&[Spread::Regions, Spread::Racks, Spread::Nodes, Spread::Partitions]),
         by_capacity: true,
-        replicas: draws.number(1..=members.min(6)),
-        seed: draws.seed,
+        replicas: rng.number(1..=members.min(6)),
+        seed: rng.seed,
         initial_members: (0..members).map(NodeId).collect(),
     }
 }
 
 fn distinct(nodes: &[NodeId]) -> Vec<NodeId> {
-    let mut met = BTreeSet::new();
-    nodes.iter().copied().filter(|&node| met.insert(node)).collect()
+    let mut seen = BTreeSet::new();
+    nodes.iter().copied().filter(|&node| seen.insert(node)).collect()
 }
 
-/// Each owner is the first node of an unused region, else of the least used rack, else of the least used region.
-/// The other nodes follow clockwise.
+/// Computes the expected preference list. Each owner is the first node in an unused region, else in the least used
+/// rack, else in the least used region. The other nodes follow clockwise.
 fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
     let mut owners: Vec<NodeId> = Vec::new();
     for _ in 0..config.replicas {
         let next = clockwise.iter().filter(|node| !owners.contains(node)).min_by_key(|node| {
-            let (own, taken) = (config.nodes[node.index()], owners.iter().map(|owner| config.nodes[owner.index()]));
-            let in_rack = taken.clone().filter(|other| other.rack == own.rack).count();
-            let in_region = taken.filter(|other| other.region == own.region).count();
+            let (candidate, taken) =
+                (config.nodes[node.index()], owners.iter().map(|owner| config.nodes[owner.index()]));
+            let in_rack = taken.clone().filter(|other| other.rack == candidate.rack).count();
+            let in_region = taken.filter(|other| other.region == candidate.region).count();
             match config.spread {
                 Spread::Regions => (in_region > 0, in_rack, in_region),
                 Spread::Racks => (false, in_rack, 0),
@@ -54,19 +55,20 @@ fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
 #[test]
 #[ignore = "slow"]
 fn preference_lists_follow_the_tokens_through_membership_changes() {
-    for mut draws in cases(150) {
-        let members = draws.number(2..=9);
-        // The low digits keep the tokens of different nodes apart.
-        let mut tokens_of =
-            |node| (0..3).map(|third| u128::from((third * 50 + draws.number(0..=49)) * 16 + node) << 116).collect();
+    for mut rng in cases(150) {
+        let members = rng.number(2..=9);
+        // The low digits make the tokens of different nodes distinct.
+        let mut sample_tokens =
+            |node| (0..3).map(|third| u128::from((third * 50 + rng.number(0..=49)) * 16 + node) << 116).collect();
         let tokens: BTreeMap<NodeId, Vec<u128>> =
-            (0..members + 2).map(|node| (NodeId(node), tokens_of(node))).collect();
-        let config = config(&mut draws, members, RingKind::Tokens(tokens.clone()));
+            (0..members + 2).map(|node| (NodeId(node), sample_tokens(node))).collect();
+        let config = config(&mut rng, members, RingKind::Tokens(tokens.clone()));
         let layout = Layout::new(config.clone());
         let compare = |ring: &Ring, circle: &BTreeMap<u128, NodeId>| {
             for key in tokens.values().flatten().flat_map(|&token| [token, token + 1]) {
                 let from = key + u128::from(config.boundary == Boundary::After);
-                let clockwise: Vec<NodeId> = circle.range(from..).chain(circle.range(..from)).map(|it| *it.1).collect();
+                let clockwise: Vec<NodeId> =
+                    circle.range(from..).chain(circle.range(..from)).map(|entry| *entry.1).collect();
                 assert_eq!(
                     ring.list(layout.segment_of(key)),
                     preference_list(&config, &distinct(&clockwise)),
@@ -83,12 +85,12 @@ fn preference_lists_follow_the_tokens_through_membership_changes() {
         circle.extend(points(NodeId(members)));
         compare(&ring, &circle);
 
-        let (old, new) = (draws.one_of(ring.members()), NodeId(members + 1));
+        let (old, new) = (rng.one_of(ring.members()), NodeId(members + 1));
         let ring = layout.after_replace(&ring, old, new);
         circle.extend(points(old).map(|(token, _)| (token, new)));
         compare(&ring, &circle);
 
-        let leaver = draws.one_of(ring.members());
+        let leaver = rng.one_of(ring.members());
         circle.retain(|_, node| *node != leaver);
         compare(&layout.after_leave(&ring, leaver), &circle);
     }
@@ -98,23 +100,23 @@ fn owners(ring: &Ring) -> Vec<NodeId> {
     (0..ring.segments()).map(|partition| ring.primary(SegmentId(partition))).collect()
 }
 
-/// Whether each partition that has another owner was, or is, this node's.
+/// Returns whether every partition that changed owner moved to or from `node`.
 fn concerns_only(node: NodeId, before: &Ring, after: &Ring) -> bool {
     owners(before).into_iter().zip(owners(after)).all(|(old, new)| old == new || old == node || new == node)
 }
 
 #[test]
 fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes() {
-    for mut draws in cases(100) {
-        let (members, partitions) = (draws.number(2..=9), draws.one_of(&[16, 32, 64]));
-        let assignment = draws.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+    for mut rng in cases(100) {
+        let (members, partitions) = (rng.number(2..=9), rng.one_of(&[16, 32, 64]));
+        let assignment = rng.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
         let config = config(
-            &mut draws,
+            &mut rng,
             members,
             RingKind::EqualPartitions { by: PartitionCount::Partitions(partitions), assignment },
         );
         let (layout, n) = (Layout::new(config.clone()), config.replicas);
-        let (joiner, leaver) = (NodeId(members), NodeId(draws.number(0..=members)));
+        let (joiner, leaver) = (NodeId(members), NodeId(rng.number(0..=members)));
         let first = layout.initial_ring(&config.initial_members);
         let joined = layout.after_join(&first, joiner);
         let left = layout.after_leave(&joined, leaver);
@@ -124,10 +126,10 @@ fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes()
             let mut clockwise = owners(&ring);
             for member in ring.members() {
                 let held = clockwise.iter().filter(|&owner| owner == member).count();
-                let beyond = held.checked_sub(clockwise.len() / ring.members().len());
-                // The claim only fills up those that have too few.
+                let surplus = held.checked_sub(clockwise.len() / ring.members().len());
+                // Riak's claim only tops up members that have too few partitions.
                 assert!(
-                    beyond.is_some_and(|it| it <= 1 || assignment == Assignment::Claimed),
+                    surplus.is_some_and(|excess| excess <= 1 || assignment == Assignment::Claimed),
                     "{member} has {held}: {config:?}"
                 );
             }
@@ -146,31 +148,32 @@ fn preference_lists_follow_the_partitions_and_shares_stay_even_through_changes()
 #[test]
 fn riaks_claim_keeps_partitions_four_apart_and_a_leave_from_a_large_ring_moves_few() {
     let (mut few, mut many) = (0, 0);
-    for mut draws in cases(60) {
-        let (members, by) = (draws.number(5..=24), PartitionCount::Partitions(draws.one_of(&[64, 128])));
-        let config = config(&mut draws, members, RingKind::EqualPartitions { by, assignment: Assignment::Claimed });
+    for mut rng in cases(60) {
+        let (members, by) = (rng.number(5..=24), PartitionCount::Partitions(rng.one_of(&[64, 128])));
+        let config = config(&mut rng, members, RingKind::EqualPartitions { by, assignment: Assignment::Claimed });
         let layout = Layout::new(config.clone());
         let first = layout.initial_ring(&config.initial_members);
-        let left = layout.after_leave(&first, draws.one_of(first.members()));
+        let left = layout.after_leave(&first, rng.one_of(first.members()));
         for ring in [&first, &left, &layout.after_join(&first, NodeId(members))] {
             assert!(owners(ring).windows(4).all(|four| distinct(four).len() == 4), "{config:?}");
         }
-        // The leaver's partitions move, and at most one for each of its six neighbours, which could take none of them.
+        // The leaving node's partitions move, plus at most one for each of its six neighbours, which cannot take any of
+        // them.
         let moved = owners(&first).into_iter().zip(owners(&left)).filter(|(old, new)| old != new).count() as u32;
         if members >= 16 {
             *(if moved <= first.segments().div_ceil(members) + 6 { &mut few } else { &mut many }) += 1;
         }
     }
-    // The ring is striped anew only if such a neighbour finds nothing to claim.
+    // The ring is restriped only if such a neighbour finds nothing to claim.
     assert!(few > 4 * many, "{few} leaves moved few partitions, and {many} many");
 }
 
 #[test]
 fn a_member_without_capacity_changes_no_owner() {
-    for mut draws in cases(20) {
-        let (members, by) = (draws.number(2..=9), PartitionCount::Partitions(32));
-        let assignment = draws.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
-        let mut config = config(&mut draws, members, RingKind::EqualPartitions { by, assignment });
+    for mut rng in cases(20) {
+        let (members, by) = (rng.number(2..=9), PartitionCount::Partitions(32));
+        let assignment = rng.one_of(&[Assignment::Random, Assignment::Striped, Assignment::Claimed]);
+        let mut config = config(&mut rng, members, RingKind::EqualPartitions { by, assignment });
         config.nodes[members as usize].capacity = 0.0;
         let layout = Layout::new(config.clone());
         let without = layout.initial_ring(&config.initial_members);

@@ -1,4 +1,4 @@
-//! A sampled run has the durations and counts of the full one, or names them as rough.
+//! Tests that a sampled run reports the same durations and counts as the full run, or marks them as imprecise.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -13,12 +13,13 @@ use super::generator::{Draws, STORES, push};
 use super::run;
 use crate::common::{config, search_size};
 
-/// The operations a second of all groups, and the seconds of an outage.
+/// Total operations per second of all groups.
 const RATE: f64 = 30.0;
+/// Duration of an outage, in seconds.
 const OUTAGE_S: f64 = 600.0;
 const COLD_KEYS: u32 = 5_000;
 
-/// What decides how long the cluster takes.
+/// The bottleneck that determines how long recovery or data movement takes.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Limit {
     HintThrottle,
@@ -48,37 +49,37 @@ impl Limit {
     }
 }
 
-/// One to three groups of unequal rates, and the number of keys of the largest.
-fn groups(draws: &mut Draws, counts: &[u32]) -> (Vec<Json>, f64) {
-    let (shares, mut most) = (draws.one_of(&[&[1.0][..], &[0.85, 0.15], &[0.6, 0.25, 0.15]]), 0);
+/// Returns one to three client groups with unequal rates, and the largest key count among them.
+fn groups(rng: &mut Draws, counts: &[u32]) -> (Vec<Json>, f64) {
+    let (shares, mut max_keys) = (rng.one_of(&[&[1.0][..], &[0.85, 0.15], &[0.6, 0.25, 0.15]]), 0);
     let group = |(number, share): (usize, &f64)| {
-        let count = draws.one_of(counts);
-        most = most.max(count);
-        let keys = draws.choice(json!([
+        let count = rng.one_of(counts);
+        max_keys = max_keys.max(count);
+        let keys = rng.choice(json!([
             { "uniform": { "count": count } }, { "sequential": { "count": count } }, { "zipf": { "count": count } },
             { "hot": { "count": count, "hot": count / 20, "share": 0.8 } }
         ]));
         let mut group = json!({
-            "name": format!("g{number}"), "key_prefix": draws.one_of(&["k", "k", "other"]), "keys": keys,
+            "name": format!("g{number}"), "key_prefix": rng.one_of(&["k", "k", "other"]), "keys": keys,
             "arrival": { "open": { "rate": format!("{}/s", RATE * share) } },
-            "mix": { "get": 1, "put": draws.number(1..=4) }, "value_size": draws.one_of(&["500B", "1kB"])
+            "mix": { "get": 1, "put": rng.number(1..=4) }, "value_size": rng.one_of(&["500B", "1kB"])
         });
-        if number == 1 && draws.number(0..=1) == 1 {
+        if number == 1 && rng.number(0..=1) == 1 {
             (group["mix"], group["r"]) = (json!({ "get": 1 }), json!("all"));
         }
         group
     };
-    (shares.iter().enumerate().map(group).collect(), most.into())
+    (shares.iter().enumerate().map(group).collect(), max_keys.into())
 }
 
-/// A scenario in which the limit makes the recovery take a minute or more.
-fn scenario(draws: &mut Draws, limit: Limit) -> Json {
+/// Generates a scenario in which `limit` makes recovery take at least a minute.
+fn scenario(rng: &mut Draws, limit: Limit) -> Json {
     let counts = [100, 300, 1_000, 3_000, 10_000, 50_000, 300_000];
-    // A repair or a stream handles every key, which only few make cheap enough.
-    let (clients, keys) = groups(draws, if limit == Limit::HintThrottle { &counts } else { &counts[..5] });
-    let (nodes, store) = (draws.number(4..=7), STORES[draws.seed as usize % STORES.len()]);
+    // Repair and streaming process every key, so only small key counts are fast enough.
+    let (clients, keys) = groups(rng, if limit == Limit::HintThrottle { &counts } else { &counts[..5] });
+    let (nodes, store) = (rng.number(4..=7), STORES[rng.seed as usize % STORES.len()]);
     let mut scenario = json!({
-        "version": 1, "seed": draws.seed, "store": store, "clients": clients, "settle": "5s",
+        "version": 1, "seed": rng.seed, "store": store, "clients": clients, "settle": "5s",
         "duration": { "after_recovery": "10s", "at_most": "30min" },
         "cluster": { "nodes": nodes, "anti_entropy": "off" }
     });
@@ -87,18 +88,18 @@ fn scenario(draws: &mut Draws, limit: Limit) -> Json {
         Limit::HintThrottle => {
             let (keeps_all, writes) = (store.is_some_and(|store| store != "riak-3"), RATE * OUTAGE_S / 2.0);
             cluster["hints"] = json!({ "throttle": per_second(if keeps_all { writes } else { writes.min(keys) }) });
-            let down = draws.choice(json!(["n1", "n3", ["n1", "n2"]]));
+            let down = rng.choice(json!(["n1", "n3", ["n1", "n2"]]));
             json!([{ "at": "5s", "for": format!("{OUTAGE_S}s"), "crash": { "nodes": down } }])
         }
         Limit::RepairThrottle => {
             cluster["anti_entropy"] = json!({ "every": "never", "depth": 4, "throttle": per_second(5.0 * keys) });
             scenario["duration"] = json!("900s");
             scenario["clients"].as_array_mut().unwrap().iter_mut().for_each(|group| group["stop"] = json!("400s"));
-            let at = draws.one_of(&["200s", "399s"]);
+            let at = rng.one_of(&["200s", "399s"]);
             json!([{ "at": at, "wipe": { "nodes": "n1" } }, { "at": at, "repair": { "nodes": "n1" } }])
         }
         Limit::TransferThrottle | Limit::Disk => {
-            let has_data = draws.number(0..=2) > 0;
+            let has_data = rng.number(0..=2) > 0;
             let rate = if has_data { keys + f64::from(COLD_KEYS) } else { keys };
             (cluster["spares"], cluster["transfer"]) = (json!(1), json!({ "batch": "4kB" }));
             match limit {
@@ -109,7 +110,7 @@ fn scenario(draws: &mut Draws, limit: Limit) -> Json {
                 add_cold_data(&mut scenario);
             }
             let spare = format!("n{}", nodes + 1);
-            draws.choice(
+            rng.choice(
                 json!([[{ "at": "200s", "join": { "node": spare } }], [{ "at": "200s", "leave": { "node": "n2" } }]]),
             )
         }
@@ -117,19 +118,24 @@ fn scenario(draws: &mut Draws, limit: Limit) -> Json {
     scenario
 }
 
-/// Sets `cluster.data` to the keys of the clients and the cold ones. Each has 1 kB, and 32 B for its key and version.
+/// Sets `cluster.data` to the size of the clients' keys plus the cold keys: 1 kB each, plus 32 B for key and version.
 fn add_cold_data(scenario: &mut Json) {
     let mut counts = BTreeMap::new();
     for group in scenario["clients"].as_array_mut().unwrap() {
         group["value_size"] = json!("1kB");
-        let count = group["keys"].as_object().unwrap().values().find_map(|law| law["count"].as_u64()).unwrap();
-        let most = counts.entry(group["key_prefix"].to_string()).or_insert(0);
-        *most = count.max(*most);
+        let count = group["keys"]
+            .as_object()
+            .unwrap()
+            .values()
+            .find_map(|distribution| distribution["count"].as_u64())
+            .unwrap();
+        let max_count = counts.entry(group["key_prefix"].to_string()).or_insert(0);
+        *max_count = count.max(*max_count);
     }
     scenario["cluster"]["data"] = json!(format!("{}B", 1_032 * (counts.values().sum::<u64>() + u64::from(COLD_KEYS))));
 }
 
-/// Simulates every operation and every key, so an idle group brings the cold ones.
+/// Simulates every operation and every key. An idle client group provides the cold keys.
 fn run_in_full(scenario: &Json, seed: u64) -> Measured {
     let mut scenario = scenario.clone();
     scenario["seed"] = json!(seed);
@@ -142,43 +148,44 @@ fn run_in_full(scenario: &Json, seed: u64) -> Measured {
     run(&scenario, &[("sample", "1")])
 }
 
-/// The numbers that are compared. Shares of failures below 1 % count as 1 %, since a sample misses brief failures.
+/// Returns the metrics to compare. Failure rates below 1 % count as 1 %, because a sample misses brief failures.
 fn numbers(run: &Measured, scenario: &Json, limit: Limit) -> Vec<(&'static str, SamplingErrorGroup, f64)> {
     let number = |path: &str, client| {
         let value = run.value(&metrics::parse(path).expect("it is a metric"), &Scope { client, ..Scope::default() });
         value.number().unwrap_or_else(|| panic!("{path} is {value:?}\n{scenario}"))
     };
-    let mut all: Vec<_> =
+    let mut values: Vec<_> =
         limit.compared().iter().map(|&(path, quantity)| (path, quantity, number(path, None))).collect();
     for group in (0..scenario["clients"].as_array().expect("it is a list").len() as u16).map(GroupId).map(Some) {
-        all.push(("ops.rate", SamplingErrorGroup::Operations, number("ops.rate", group)));
-        all.push(("failed", SamplingErrorGroup::Failures, (1.0 - number("ops.success", group)).max(0.01)));
+        values.push(("ops.rate", SamplingErrorGroup::Operations, number("ops.rate", group)));
+        values.push(("failed", SamplingErrorGroup::Failures, (1.0 - number("ops.success", group)).max(0.01)));
     }
-    all
+    values
 }
 
-/// Whether the sample has a wrong number that it does not call rough, and whether it calls any compared number rough.
+/// Returns whether the sampled run has a wrong metric that is not marked as imprecise, and whether any compared metric
+/// is marked.
 #[allow(clippy::disallowed_macros, reason = "`--nocapture` shows the numbers")]
 fn compare(seed: u64) -> [bool; 2] {
     use Limit::*;
-    let mut draws = Draws::new(seed);
+    let mut rng = Draws::new(seed);
     let limit = [HintThrottle, RepairThrottle, HintThrottle, TransferThrottle, HintThrottle, Disk][seed as usize % 6];
-    let (scenario, sample) = (scenario(&mut draws, limit), draws.number(3..=8).to_string());
+    let (scenario, sample) = (scenario(&mut rng, limit), rng.number(3..=8).to_string());
     let sampled = run(&scenario, &[("sample", &sample)]);
-    let rough = rough_quantities(&config(&scenario.to_string(), &[("sample", &sample)], seed), &sampled);
-    let full = |more: u64| numbers(&run_in_full(&scenario, seed + more), &scenario, limit);
+    let imprecise = rough_quantities(&config(&scenario.to_string(), &[("sample", &sample)], seed), &sampled);
+    let full = |seed_offset: u64| numbers(&run_in_full(&scenario, seed + seed_offset), &scenario, limit);
     let (mut full_runs, mut is_wrong, mut is_marked) = (vec![full(0)], false, false);
-    for (at, (path, quantity, found)) in numbers(&sampled, &scenario, limit).into_iter().enumerate() {
-        let wanted = full_runs[0][at].2;
-        if rough.contains(&quantity) {
+    for (index, (path, quantity, actual)) in numbers(&sampled, &scenario, limit).into_iter().enumerate() {
+        let expected = full_runs[0][index].2;
+        if imprecise.contains(&quantity) {
             is_marked = true;
-            println!("seed {seed}, 1 in {sample}: {path} is rough: {found:.3} for {wanted:.3}");
-        } else if found != wanted && !(0.85..=1.15).contains(&(found / wanted)) {
+            println!("seed {seed}, 1 in {sample}: {path} is rough: {actual:.3} for {expected:.3}");
+        } else if actual != expected && !(0.85..=1.15).contains(&(actual / expected)) {
             full_runs.extend((full_runs.len() as u64..4).map(full));
-            let spread: Vec<f64> = full_runs.iter().map(|numbers| numbers[at].2).collect();
-            if spread.iter().all(|full| *full < found) || spread.iter().all(|full| *full > found) {
+            let spread: Vec<f64> = full_runs.iter().map(|numbers| numbers[index].2).collect();
+            if spread.iter().all(|full| *full < actual) || spread.iter().all(|full| *full > actual) {
                 is_wrong = true;
-                println!("seed {seed}, 1 in {sample}: {path} is wrong: {found:.3} for {spread:.3?}\n{scenario}");
+                println!("seed {seed}, 1 in {sample}: {path} is wrong: {actual:.3} for {spread:.3?}\n{scenario}");
             }
         }
     }

@@ -1,4 +1,4 @@
-//! A number is the same however it is asked for: as a bucket or a window, as a stored slice or an expectation.
+//! Tests that a metric has the same value as a timeline bucket or a window, and as a stored slice or an expectation.
 
 use dynamo_sim::campaign::play::scope;
 use dynamo_sim::campaign::{Campaign, simulate};
@@ -9,10 +9,10 @@ use serde_json::{Value as Json, json};
 use super::generator::{Draws, cases, push};
 use crate::common::load_text;
 
-/// With two regions, and a second group whose operations are due exactly at the ends of buckets.
-fn drawn(draws: &mut Draws) -> Json {
-    let mut scenario = draws.scenario_of(None);
-    let mut other = draws.choice(json!([
+/// Generates a scenario with two regions and a second client group whose operations fall exactly on bucket boundaries.
+fn drawn(rng: &mut Draws) -> Json {
+    let mut scenario = rng.scenario_of(None);
+    let mut other = rng.choice(json!([
         { "mix": { "get": 1, "update": 1, "delete": 1 }, "retries": 2, "timeout": "300ms" },
         { "mix": { "write_then_read": 1 }, "keys": "new" },
         { "mix": { "get": 1 }, "fan_out": 3 },
@@ -26,31 +26,34 @@ fn drawn(draws: &mut Draws) -> Json {
     scenario["cluster"]["regions"] = json!(["a", "b"]);
     scenario["cluster"]["racks"] = json!(2);
     scenario["network"]["between_regions"] = json!("5ms");
-    scenario["settle"] = json!(draws.one_of(&["0s", "2s"]));
-    if draws.number(0..=2) == 0 {
-        draws.change_members(&mut scenario);
+    scenario["settle"] = json!(rng.one_of(&["0s", "2s"]));
+    if rng.number(0..=2) == 0 {
+        rng.change_members(&mut scenario);
     }
     scenario
 }
 
 fn buckets_equal_windows(count: u64) {
     let parts = ["", " of other", " of region:b", " at n2"];
-    let names =
-        Metric::all().into_iter().filter(Metric::has_windows).flat_map(|one| parts.map(|part| format!("{one}{part}")));
+    let names = Metric::all()
+        .into_iter()
+        .filter(Metric::has_windows)
+        .flat_map(|metric| parts.map(|part| format!("{metric}{part}")));
     let series: Vec<Query> = names.filter_map(|name| name.parse().ok()).collect();
-    for mut draws in cases(count) {
-        let mut scenario = drawn(&mut draws);
+    for mut rng in cases(count) {
+        let mut scenario = drawn(&mut rng);
         let digest = super::run(&scenario, &[]).end().digest;
         let (length, end): (u32, u32) =
-            (draws.one_of(&[250, 1_000, 1_750]), if scenario["settle"] == "0s" { 6_000 } else { 8_000 });
+            (rng.one_of(&[250, 1_000, 1_750]), if scenario["settle"] == "0s" { 6_000 } else { 8_000 });
         scenario["measure"] = json!({ "bucket": format!("{length}ms"), "load_window": "500ms" });
         for bucket in 0..end.div_ceil(length) {
-            let [from, to] = [bucket, bucket + 1].map(|at| format!("{}ms", end.min(at * length)));
+            let [from, to] = [bucket, bucket + 1].map(|index| format!("{}ms", end.min(index * length)));
             scenario["windows"][format!("b{bucket}")] = json!({ "from": from, "to": to });
         }
-        let all = Json::from_iter(series.iter().map(Query::to_string)).to_string();
-        let campaign = Campaign::new(load_text(&scenario.to_string(), &[("series", &all)]), None).expect("it is valid");
-        let (config, _) = campaign.config(0, draws.seed).expect("it makes a run");
+        let series_json = Json::from_iter(series.iter().map(Query::to_string)).to_string();
+        let campaign =
+            Campaign::new(load_text(&scenario.to_string(), &[("series", &series_json)]), None).expect("it is valid");
+        let (config, _) = campaign.config(0, rng.seed).expect("it makes a run");
         let run = simulate(&config, 0, &campaign.wanted, true).measured.expect("all is kept");
         assert_eq!((run.end().digest, run.series().len()), (digest, series.len()));
         let mut nonzero = 0;
@@ -59,9 +62,9 @@ fn buckets_equal_windows(count: u64) {
             for (bucket, found) in values.iter().enumerate() {
                 let mut narrow = query.narrow.clone();
                 narrow.window = Some(format!("b{bucket}"));
-                let of_window = run.value(&query.metric, &scope(&config, &narrow).expect("it has these parts"));
-                assert_eq!(found.value, of_window, "{query}, bucket {bucket}\n{scenario}");
-                nonzero += usize::from(of_window.number() > Some(0.0));
+                let window_value = run.value(&query.metric, &scope(&config, &narrow).expect("it has these parts"));
+                assert_eq!(found.value, window_value, "{query}, bucket {bucket}\n{scenario}");
+                nonzero += usize::from(window_value.number() > Some(0.0));
             }
         }
         assert!(nonzero > 300, "{nonzero} values are above 0\n{scenario}");
@@ -81,23 +84,23 @@ fn value(results: &Results, name: &str) -> Option<f64> {
 #[test]
 #[ignore = "slow"]
 fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
-    for mut draws in cases(4) {
-        let mut scenario = drawn(&mut draws);
+    for mut rng in cases(4) {
+        let mut scenario = drawn(&mut rng);
         scenario["windows"] = json!({ "early": { "from": "1s", "to": "3s" } });
         let plain = Scenario::from_text(&scenario.to_string()).expect("it is text");
-        let (mut expecting, mut names) = (plain.clone(), Vec::new());
+        let (mut with_expectations, mut names) = (plain.clone(), Vec::new());
         for (metric, bound) in
             [("ops.success", "0"), ("get.count", "0"), ("get.latency_ok.mean", "0ms"), ("stale.reads", "0")]
         {
             for clients in ["", "of app", "of region:a", "of region:b"] {
-                let name = format!("{metric} in {} {clients}", draws.one_of(&["all", "during", "early"]));
-                expecting = expecting.require(&format!("{name} >= {bound}")).expect("it is a bound");
+                let name = format!("{metric} in {} {clients}", rng.one_of(&["all", "during", "early"]));
+                with_expectations = with_expectations.require(&format!("{name} >= {bound}")).expect("it is a bound");
                 names.push(name);
             }
         }
         let (run, sweep) = (plain.run().expect("it runs"), plain.sweep().expect("it runs"));
-        let expected = expecting.run().expect("it runs").expectations();
-        assert!(expected.iter().filter(|one| one.value > Some(0.0)).count() >= 8);
+        let expected = with_expectations.run().expect("it runs").expectations();
+        assert!(expected.iter().filter(|expectation| expectation.value > Some(0.0)).count() >= 8);
         for (name, expected) in names.iter().zip(expected) {
             let decimals = |value: Option<f64>| value.map(|value| format!("{value:.6}"));
             for results in [&*run, &*sweep] {
@@ -110,9 +113,9 @@ fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
 #[test]
 #[ignore = "slow"]
 fn the_counts_of_regions_and_of_groups_add_up_to_those_of_a_run_without_them() {
-    for mut draws in cases(4) {
-        let scenario = drawn(&mut draws);
-        let sweep = Scenario::from_text(&scenario.to_string()).and_then(|one| one.sweep()).expect("it runs");
+    for mut rng in cases(4) {
+        let scenario = drawn(&mut rng);
+        let sweep = Scenario::from_text(&scenario.to_string()).and_then(|parsed| parsed.sweep()).expect("it runs");
         let unsliced = super::run(&scenario, &[]);
         for metric in ["ops.count", "put.count", "ops.failures.timeout", "stale.reads"] {
             for parts in [["region:a", "region:b"], ["app", "other"]] {

@@ -1,5 +1,5 @@
-//! Known values at the smallest size and at a large one, and mirrored. One example of middle size may give the right
-//! value for a wrong reason.
+//! Tests known values on the smallest cluster, on a large one, and with roles mirrored. A single medium-sized example
+//! may give the right value for the wrong reason.
 
 use dynamo_sim::kernel::time::Span;
 use dynamo_sim::protocol::operation::Outcome;
@@ -8,10 +8,11 @@ use serde_json::{Value as Json, json};
 use super::generator::push;
 use super::run;
 
-/// Nodes `n0` … own one range each, in this order, and the key `of0` … lies in it. Each message takes 1 ms.
+/// Builds a scenario in which nodes `n0` … own one range each, in order, holding keys `of0` …. Each message takes 1 ms.
 fn ring(size: usize, n: usize) -> Json {
     let nodes: Vec<String> = (0..size).map(|node| format!("n{node}")).collect();
-    let keys: Json = (0..size).map(|at| (format!("of{at}"), json!({ "first": nodes[at], "value": "v" }))).collect();
+    let keys: Json =
+        (0..size).map(|index| (format!("of{index}"), json!({ "first": nodes[index], "value": "v" }))).collect();
     json!({
         "version": 1, "seed": 1, "keys": keys, "script": [], "network": { "within_region": "1ms", "client": "1ms" },
         "cluster": { "nodes": nodes, "ring": { "owners": nodes }, "anti_entropy": "off",
@@ -20,7 +21,7 @@ fn ring(size: usize, n: usize) -> Json {
     })
 }
 
-/// Adds a read and a write of the key of a node.
+/// Adds a read and a write of the key in node `key`'s range, sent via node `via`.
 fn read_and_write(scenario: &mut Json, at: &str, key: usize, via: usize) {
     let (key, via) = (format!("of{key}"), format!("n{via}"));
     push(&mut scenario["script"], json!({ "at": at, "client": "ann", "get": { "key": key, "via": via } }));
@@ -33,8 +34,8 @@ fn read_and_write(scenario: &mut Json, at: &str, key: usize, via: usize) {
 #[test]
 fn a_node_out_of_reach_fails_exactly_the_keys_of_its_own_range_and_the_ranges_before() {
     for (size, n) in [(2, 1), (2, 2), (70, 3), (18, 17)] {
-        for (lost, via) in [(0, size - 1), (size - 1, 0)] {
-            for [from, to] in [[lost, via], [via, lost]].map(|ends| ends.map(|node| format!("n{node}"))) {
+        for (unreachable, via) in [(0, size - 1), (size - 1, 0)] {
+            for [from, to] in [[unreachable, via], [via, unreachable]].map(|ends| ends.map(|node| format!("n{node}"))) {
                 let mut scenario = ring(size, n);
                 (0..size).for_each(|key| read_and_write(&mut scenario, "1ms", key, via));
                 push(&mut scenario["script"], json!({ "at": "0s", "cut": { "from": from, "to": to } }));
@@ -42,14 +43,15 @@ fn a_node_out_of_reach_fails_exactly_the_keys_of_its_own_range_and_the_ranges_be
                 let mut operations: Vec<_> = run.end().steps.iter().filter(|step| step.outcome.is_some()).collect();
                 operations.sort_by_key(|step| step.step);
                 let failed: Vec<bool> = operations.iter().map(|step| step.outcome != Some(Outcome::Ok)).collect();
-                let wanted: Vec<bool> = (0..size).flat_map(|key| [(lost + size - key) % size < n; 2]).collect();
-                assert_eq!(failed, wanted, "{size} nodes, {n} copies, cut from {from} to {to}");
+                let expected: Vec<bool> =
+                    (0..size).flat_map(|key| [(unreachable + size - key) % size < n; 2]).collect();
+                assert_eq!(failed, expected, "{size} nodes, {n} copies, cut from {from} to {to}");
             }
         }
     }
 }
 
-/// A stream that takes the share s of a disk makes an access of 9 ms take 9 ms / (1 − s). It gets at most 90 %.
+/// A stream that uses a fraction s of a disk stretches a 9 ms access to 9 ms / (1 − s). Streams get at most 90 %.
 #[test]
 fn a_stream_slows_the_disks_at_both_of_its_ends() {
     for (throttle, access_ms) in [("10MB/s", 10), ("50MB/s", 18), ("1GB/s", 90)] {

@@ -1,4 +1,4 @@
-//! Vector clocks and their truncation against the definition (Dynamo §4.4), with which they share no code.
+//! Compares vector clocks and their truncation with an independent implementation of the definition (Dynamo §4.4).
 
 use std::collections::BTreeMap;
 
@@ -7,27 +7,27 @@ use dynamo_sim::version::{Clock, Order};
 
 use super::generator::cases;
 
-/// By actor: its counter, and when that was raised.
+/// Maps each actor to its counter and the time of its last increment.
 type Reference = BTreeMap<ActorId, (u32, u32)>;
 
-fn descends(one: &Reference, other: &Reference) -> bool {
-    other.iter().all(|(actor, theirs)| one.get(actor).is_some_and(|mine| mine.0 >= theirs.0))
+fn descends(clock: &Reference, other: &Reference) -> bool {
+    other.iter().all(|(actor, theirs)| clock.get(actor).is_some_and(|mine| mine.0 >= theirs.0))
 }
 
-/// The writer's entry, and the newest of the others.
+/// Keeps the writer's entry and the newest other entries, `length` in total.
 fn truncated(clock: &Reference, length: u32, writer: ActorId) -> Reference {
     let mut entries: Vec<_> = clock.clone().into_iter().collect();
-    entries.sort_by_key(|&(actor, (_, at))| (actor == writer, at, actor));
+    entries.sort_by_key(|&(actor, (_, time))| (actor == writer, time, actor));
     entries.into_iter().rev().take(length as usize).collect()
 }
 
 #[test]
 fn clocks_that_are_merged_raised_and_truncated_follow_the_definition() {
-    for mut draws in cases(200) {
-        let length = draws.number(1..=6);
+    for mut rng in cases(200) {
+        let length = rng.number(1..=6);
         let mut known = vec![(Clock::new(), Reference::new())];
         for _ in 0..30 {
-            let ((mut clock, mut reference), (other, theirs)) = (draws.one_of(&known), draws.one_of(&known));
+            let ((mut clock, mut reference), (other, theirs)) = (rng.one_of(&known), rng.one_of(&known));
             let order = match (descends(&reference, &theirs), descends(&theirs, &reference)) {
                 (true, true) => Order::Equal,
                 (true, false) => Order::After,
@@ -36,21 +36,21 @@ fn clocks_that_are_merged_raised_and_truncated_follow_the_definition() {
             };
             assert_eq!(clock.compare(&other), order, "{clock} and {other}");
 
-            // Times come in any order and tie, as those of skewed clocks do.
-            let (writer, at) = (ActorId::new(NodeId(draws.number(0..=3)), draws.number(0..=1)), draws.number(0..=9));
+            // Times can be out of order or equal, as with skewed clocks.
+            let (writer, time) = (ActorId::new(NodeId(rng.number(0..=3)), rng.number(0..=1)), rng.number(0..=9));
             clock.merge(&other);
-            clock.increment(writer, at);
+            clock.increment(writer, time);
             let evicted = clock.truncate(length, writer);
 
             for (actor, entry) in theirs {
                 reference.entry(actor).and_modify(|mine| *mine = entry.max(*mine)).or_insert(entry);
             }
-            reference.insert(writer, (reference.get(&writer).map_or(1, |entry| entry.0 + 1), at));
+            reference.insert(writer, (reference.get(&writer).map_or(1, |entry| entry.0 + 1), time));
             let kept = truncated(&reference, length, writer);
             let entries = clock.entries().iter().map(|entry| (entry.actor, (entry.counter, entry.at_ms)));
-            assert!(entries.eq(kept.clone()), "seed {}: {clock:?} is not {kept:?}", draws.seed);
-            let gone = reference.into_keys().filter(|actor| !kept.contains_key(actor));
-            assert!(gone.eq(evicted.iter().map(|entry| entry.actor)), "seed {}: {evicted:?}", draws.seed);
+            assert!(entries.eq(kept.clone()), "seed {}: {clock:?} is not {kept:?}", rng.seed);
+            let removed = reference.into_keys().filter(|actor| !kept.contains_key(actor));
+            assert!(removed.eq(evicted.iter().map(|entry| entry.actor)), "seed {}: {evicted:?}", rng.seed);
             known.push((clock, kept));
         }
     }

@@ -1,10 +1,11 @@
-//! Closed forms for exponential service times with a mean of 1 ms, where S(t) = exp(−t) is the chance to take longer than t.
+//! Compares hedges, queues, retries and admission limits with closed forms. Service times are exponential with a mean
+//! of 1 ms, and S(t) = exp(−t) is the probability of taking longer than t.
 
 use serde_json::json;
 
 use super::{Estimate, Runs, scenario};
 
-/// P(T > t) = S(t) S(t − d), and the added load is S(d). The two requests then have the same chance to win.
+/// P(T > t) = S(t) S(t − d), and the added load is S(d). Once both requests are sent, each is equally likely to win.
 #[test]
 #[ignore = "slow"]
 fn a_hedge_at_the_95th_percentile_cuts_the_tail_for_5_percent_more_requests() {
@@ -35,7 +36,7 @@ fn a_coordinator_that_asks_a_third_replica_late_cuts_the_tail_of_two() {
     runs.estimate("reads.hedged").is(0.01);
 }
 
-/// M/M/1/K refuses (1 − ρ) ρ^K / (1 − ρ^(K+1)). One of the K is with the worker.
+/// M/M/1/K refuses a fraction (1 − ρ) ρ^K / (1 − ρ^(K+1)). K includes the request in service.
 #[test]
 #[ignore = "slow"]
 fn a_queue_with_room_for_ten_refuses_as_its_closed_form_says() {
@@ -49,7 +50,7 @@ fn a_queue_with_room_for_ten_refuses_as_its_closed_form_says() {
 
 const OVERLOADED: [(&str, &str); 3] = [("clients.users.timeout", "1s"), ("warmup", "0s"), ("duration", "10s")];
 
-/// The wait grows by ρ − 1 seconds a second, so it exceeds the timeout T from T / (ρ − 1) on.
+/// The wait grows by ρ − 1 seconds per second, so it exceeds the timeout T after T / (ρ − 1).
 #[test]
 #[ignore = "slow"]
 fn an_unbounded_queue_at_120_percent_load_times_out_every_request_after_five_seconds() {
@@ -57,7 +58,7 @@ fn an_unbounded_queue_at_120_percent_load_times_out_every_request_after_five_sec
     Estimate::of("seconds of success", runs.values("get.success").iter().map(|share| 10.0 * share).collect()).is(5.0);
 }
 
-/// The worker is always busy with requests whose clients still wait, so 1/ρ succeed.
+/// The worker is always busy with requests whose clients are still waiting, so a fraction 1/ρ succeeds.
 #[test]
 fn requests_that_expire_in_the_queue_leave_the_worker_to_those_that_can_succeed() {
     let set = [("clients.users.timeout", "1s"), ("cluster.storage.queue.expire_after", "50ms")];
@@ -67,14 +68,14 @@ fn requests_that_expire_in_the_queue_leave_the_worker_to_those_that_can_succeed(
     assert!(runs.values("queue.wait.max").iter().all(|wait| (49.0..=50.0).contains(wait)));
 }
 
-/// Gets that take no time, and fail with a chance.
+/// Simulates gets that take no time and fail with probability `chance`.
 fn failing(chance: f64, retries: &str) -> Runs {
     let mut scenario = scenario(1, json!(1), 200);
     scenario["script"] = json!([{ "at": "0s", "disk_error": { "nodes": "n1", "on": "read", "chance": chance } }]);
     Runs::of(&scenario, &[("cluster.storage.read", "0s"), ("clients.users.retries", retries)])
 }
 
-/// (1 − f^(k+1)) / (1 − f).
+/// With failure probability f and k retries, the mean number of attempts is (1 − f^(k+1)) / (1 − f).
 #[test]
 fn three_retries_of_requests_that_fail_half_of_the_time_make_1_875_tries() {
     let runs = failing(0.5, "3");
@@ -89,7 +90,7 @@ fn a_retry_budget_limits_retries_to_its_ratio_of_requests() {
     runs.share("retries.denied").is(1.0);
 }
 
-/// Backoffs of 10, 20 and 30 ms. Without a cap the means of decorrelated waits are 20, 35 and 57.5 ms.
+/// The backoffs are 10, 20 and 30 ms. Without a cap, the mean decorrelated waits are 20, 35 and 57.5 ms.
 #[test]
 #[ignore = "slow"]
 fn each_jitter_has_its_mean_wait() {
@@ -101,7 +102,7 @@ fn each_jitter_has_its_mean_wait() {
     }
 }
 
-/// M/M/4 with a load of 3 erlangs: Erlang's C formula gives the share that waits, for 1 / (4 − 3) ms in the mean.
+/// M/M/4 at 3 erlangs: Erlang's C formula gives the fraction that waits, for a mean of 1 / (4 − 3) ms.
 #[test]
 #[ignore = "slow"]
 fn an_admission_limit_of_four_behaves_as_an_m_m_4_queue() {
@@ -123,19 +124,20 @@ fn without_a_queue_a_coordinator_refuses_as_a_loss_system_does() {
     runs.estimate("get.latency_ok.mean").is(1.0);
 }
 
-/// M/M/4 with 3 erlangs as above, beside M/M/2 with 1.2 erlangs, where 45 % wait for 1 / (2 − 1.2) ms in the mean.
+/// Reads form an M/M/4 queue at 3 erlangs, as above. Writes form an M/M/2 queue at 1.2 erlangs, where 45 % wait for a
+/// mean of 1 / (2 − 1.2) ms.
 #[test]
 #[ignore = "slow"]
 fn each_stage_is_an_m_m_c_queue_of_its_own() {
-    let mut both = scenario(1, json!(4), 4_200);
-    both["clients"][0]["mix"] = json!({ "get": 3_000, "put": 1_200 });
+    let mut mixed_load = scenario(1, json!(4), 4_200);
+    mixed_load["clients"][0]["mix"] = json!({ "get": 3_000, "put": 1_200 });
     let set = [
         ("cluster.versioning", "last_write_wins"),
         ("cluster.storage.workers_per", "stage"),
         ("cluster.storage.write_workers", "2"),
         ("cluster.storage.write", r#"{ "exponential": { "mean": "1ms" } }"#),
     ];
-    let runs = Runs::of(&both, &set);
+    let runs = Runs::of(&mixed_load, &set);
     runs.estimate("get.latency.mean").is(1.5094);
     runs.estimate("put.latency.mean").is(1.5625);
     runs.estimate("storage.utilization").is(0.75);

@@ -1,4 +1,4 @@
-//! Hedges, retries, load shedding and replica selection against closed forms and a plain model.
+//! Compares hedges, retries, load shedding and replica selection with closed forms and a simple queue model.
 
 mod closed_forms;
 mod coordinators;
@@ -12,7 +12,7 @@ use crate::common::{Set, config};
 
 const SEEDS: u64 = 16;
 
-/// Gets of one copy, whose only cost is an exponential service time with a mean of 1 ms. Nothing times out.
+/// Builds a scenario of gets with N = 1 and no timeouts. The only cost is an exponential service time with mean 1 ms.
 fn scenario(nodes: u32, workers: Json, rate: u32) -> Json {
     json!({
         "version": 1, "warmup": "1s", "duration": "11s", "measure": { "judge": false },
@@ -30,7 +30,7 @@ fn scenario(nodes: u32, workers: Json, rate: u32) -> Json {
     })
 }
 
-/// The runs of a scenario, one for each seed.
+/// The measurements of a scenario, one per seed.
 struct Runs(Vec<Measured>);
 
 impl Runs {
@@ -49,11 +49,11 @@ impl Runs {
         Estimate::of(path, self.values(path))
     }
 
-    /// A count for each get.
+    /// Estimates the count at `path` divided by the number of gets.
     fn share(&self, path: &str) -> Estimate {
         Estimate::of(
             path,
-            self.values(path).iter().zip(self.values("get.count")).map(|(part, all)| part / all).collect(),
+            self.values(path).iter().zip(self.values("get.count")).map(|(count, gets)| count / gets).collect(),
         )
     }
 }
@@ -74,7 +74,8 @@ impl Estimate {
         Estimate { name: name.into(), mean, error: (squares / (count - 1.0) / count).sqrt() }
     }
 
-    /// Asserts that it is within 4 standard errors of a value, and that these are few enough to tell anything.
+    /// Asserts that the mean is within 4 standard errors of `expected`, and that the error is small enough for the
+    /// comparison to be meaningful.
     #[track_caller]
     fn is(&self, expected: f64) {
         let Estimate { name, mean, error } = self;

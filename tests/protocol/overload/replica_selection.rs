@@ -1,5 +1,5 @@
-//! Least outstanding requests and two choices against a plain model. No closed form applies, since each coordinator counts
-//! only its own requests.
+//! Compares `least_outstanding` and `two_choices` replica selection with a simple queue model. No closed form applies,
+//! because each coordinator counts only its own requests.
 
 use std::collections::VecDeque;
 
@@ -12,20 +12,21 @@ use super::{Estimate, Runs, SEEDS, scenario};
 const SERVERS: usize = 6;
 const LOAD: f64 = 0.8;
 
-/// The mean response time in ms where each arrival goes to the best of so many random servers, as its sender counts.
+/// Returns the mean response time in ms when each request goes to whichever of `choices` random servers has the fewest
+/// outstanding requests from the same sender.
 fn model(senders: usize, choices: usize, seed: u64) -> f64 {
-    let mut draws = Stream::new(seed, Purpose::Prediction, 0);
-    // For each server: when its requests are done, and whose they are.
+    let mut rng = Stream::new(seed, Purpose::Prediction, 0);
+    // For each server, the completion time and sender of each request.
     let mut queues = vec![VecDeque::<(f64, u64)>::new(); SERVERS];
     let (mut now, mut sum, mut count) = (0.0, 0.0, 0.0);
     while now < 5_000.0 {
-        now -= ln(1.0 - draws.unit()) / (LOAD * SERVERS as f64);
+        now -= ln(1.0 - rng.unit()) / (LOAD * SERVERS as f64);
         queues.iter_mut().for_each(|queue| queue.retain(|(done_at, _)| *done_at > now));
-        let (sender, mut servers) = (draws.below(senders as u64), Vec::from_iter(0..SERVERS));
-        draws.shuffle(&mut servers);
-        let own = |server: &&usize| queues[**server].iter().filter(|(_, of)| *of == sender).count();
-        let server = *servers[..choices].iter().min_by_key(own).unwrap();
-        let done_at = queues[server].back().map_or(now, |(done_at, _)| *done_at) - ln(1.0 - draws.unit());
+        let (sender, mut servers) = (rng.below(senders as u64), Vec::from_iter(0..SERVERS));
+        rng.shuffle(&mut servers);
+        let outstanding = |server: &&usize| queues[**server].iter().filter(|(_, origin)| *origin == sender).count();
+        let server = *servers[..choices].iter().min_by_key(outstanding).unwrap();
+        let done_at = queues[server].back().map_or(now, |(done_at, _)| *done_at) - ln(1.0 - rng.unit());
         queues[server].push_back((done_at, sender));
         if now >= 500.0 {
             (sum, count) = (sum + done_at - now, count + 1.0);
@@ -34,7 +35,8 @@ fn model(senders: usize, choices: usize, seed: u64) -> f64 {
     sum / count
 }
 
-/// Every server has every key, and each sender is a group of clients that coordinates.
+/// Simulates the same system: every server stores every key, and each sender is a client group that coordinates its own
+/// requests.
 fn simulated(senders: usize, order: &str) -> Estimate {
     let rate = LOAD * SERVERS as f64 * 1_000.0 / senders as f64;
     let mut scenario = scenario(SERVERS as u32, json!(1), rate as u32);
@@ -60,6 +62,6 @@ fn least_outstanding_and_two_choices_match_an_independent_queue_model() {
         means.push((simulated.mean, error));
         Estimate { error, ..simulated }.is(model.mean);
     }
-    let are_apart = means.windows(2).all(|pair| pair[1].0 - pair[0].0 > 4.0 * (pair[0].1 + pair[1].1));
-    assert!(are_apart, "fewer choices and less knowledge take longer: {means:?}");
+    let are_distinct = means.windows(2).all(|pair| pair[1].0 - pair[0].0 > 4.0 * (pair[0].1 + pair[1].1));
+    assert!(are_distinct, "fewer choices and less knowledge take longer: {means:?}");
 }

@@ -1,4 +1,4 @@
-//! Failure detection.
+//! Tests custom failure detectors.
 
 use dynamo_sim::{Scenario, Status};
 
@@ -11,7 +11,7 @@ fn a_custom_failure_detector_suspects_after_its_swept_deadline_and_clears_after_
     let sweep =
         scenario.axis("after", "cluster.detector.policy:deadline.after", ["400ms", "900ms"]).unwrap().sweep().unwrap();
     for (setting, after) in sweep.settings().iter().zip([400.0, 900.0]) {
-        // The last heartbeat is up to a period old, and the verdict is asked for up to a period late.
+        // The last heartbeat is up to one period old, and the detector is polled up to one period late.
         let latency = setting.try_metric("detection.latency.max").unwrap();
         assert!((after - 100.0..=after + 105.0).contains(&latency), "{setting}: {latency}");
         assert!(setting.try_metric("detection.false_positive").unwrap() < 0.03, "{setting}");

@@ -1,4 +1,4 @@
-//! Policies that fail, and scenarios that name them wrongly.
+//! Tests policies that misbehave, and scenarios with invalid policy names or parameters.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -7,7 +7,7 @@ use dynamo_sim::{Policies, PolicyContext, Replica, Status};
 use super::{DETECTOR, Keep, MERGE, ORDER, Rank, carts};
 use crate::common::assert_terms;
 
-/// 0 or 1, by a state that outlives a run.
+/// Returns 0 or 1, depending on global state that outlives a run.
 fn leaked_bit() -> usize {
     static CALLS: AtomicUsize = AtomicUsize::new(0);
     CALLS.fetch_add(1, Ordering::Relaxed).count_ones() as usize % 2

@@ -1,4 +1,4 @@
-//! A policy chooses the level of each request.
+//! Tests policies that choose the consistency level of each request.
 
 use dynamo_sim::ConsistencyLevel::{self, Count};
 use dynamo_sim::{Levels, Policies, PolicyContext, Request, RequestKind, RequestResult, Run, Scenario, Status};
@@ -6,7 +6,7 @@ use dynamo_sim::{Levels, Policies, PolicyContext, Request, RequestKind, RequestR
 use super::carts;
 use crate::common::{assert_terms, root};
 
-/// A policy without a memory.
+/// A stateless level policy.
 struct Choose(fn(&mut PolicyContext, &Request<'_>) -> ConsistencyLevel);
 
 impl Levels for Choose {
@@ -15,7 +15,7 @@ impl Levels for Choose {
     }
 }
 
-/// Asks all replicas, and one in the retry.
+/// Reads from all replicas on the first attempt, and from one on a retry.
 struct Downgrade {
     failures: u32,
 }
@@ -27,7 +27,7 @@ impl Levels for Downgrade {
     }
 
     fn on_result(&mut self, _cx: &mut PolicyContext, result: &RequestResult<'_>) {
-        // The hedge leaves after 10 ms and has the whole timeout of 150 ms.
+        // The hedge is sent after 10 ms and gets the full 150 ms timeout.
         assert_eq!(
             (result.ok, result.latency.as_millis()),
             if result.level == Count(3) { (false, 160) } else { (true, 0) }
@@ -38,20 +38,22 @@ impl Levels for Downgrade {
 
 fn policies() -> Policies {
     Policies::new("mine", "")
-        .levels("Coin", |_| Choose(|cx, it| it.among[if cx.unit() < 0.25 { it.among.len() - 1 } else { 0 }]))
-        .levels("last", |_| Choose(|_, it| it.among[it.among.len() - 1]))
-        .levels("two", |_| Choose(|cx, it| if cx.now().as_secs() < 1 { it.among[0] } else { Count(2) }))
+        .levels("Coin", |_| {
+            Choose(|cx, request| request.among[if cx.unit() < 0.25 { request.among.len() - 1 } else { 0 }])
+        })
+        .levels("last", |_| Choose(|_, request| request.among[request.among.len() - 1]))
+        .levels("two", |_| Choose(|cx, request| if cx.now().as_secs() < 1 { request.among[0] } else { Count(2) }))
         .levels("downgrade", |_| Downgrade { failures: 0 })
 }
 
-/// With these fields of its clients.
+/// Loads the test scenario and overrides the given fields of its client group.
 fn scenario(set: &[(&str, &str)]) -> Scenario {
     let set = set.iter().map(|(path, value)| (format!("clients.users.{path}"), value.to_string()));
     Scenario::load(root().join("tests/data/policies/levels.json")).unwrap().policies(&policies()).overrides(set)
 }
 
 fn is_regular(run: &Run) -> bool {
-    run.settings()[0].guarantees().iter().any(|one| one.property == "regular" && one.guaranteed)
+    run.settings()[0].guarantees().iter().any(|guarantee| guarantee.property == "regular" && guarantee.guaranteed)
 }
 
 const SHORT: (&str, &str) = ("stop", "1s");
@@ -59,10 +61,10 @@ const SHORT: (&str, &str) = ("stop", "1s");
 #[test]
 fn a_quarter_of_reads_at_all_gives_the_weighted_staleness_and_latency() {
     let run = scenario(&[]).run().unwrap();
-    for (metric, wanted, within) in
+    for (metric, expected, tolerance) in
         [("stale.fraction", 0.5, 0.025), ("get.latency.mean", 50.0, 4.5), ("levels.r.3", 0.25, 0.022)]
     {
-        assert!((run.metric(metric).unwrap() - wanted).abs() < within, "{metric}: {:?}", run.metric(metric));
+        assert!((run.metric(metric).unwrap() - expected).abs() < tolerance, "{metric}: {:?}", run.metric(metric));
     }
     assert_eq!((run.status(), run.metric("levels.w.1"), run.metric("levels.r.2")), (Status::Passed, Some(1.0), None));
     assert!(!is_regular(&run));
@@ -84,7 +86,7 @@ fn a_policy_is_guaranteed_only_what_its_weakest_listed_level_guarantees() {
 fn a_retry_gets_a_level_of_its_own_and_a_hedge_does_not() {
     let set = [SHORT, ("levels.by", "policy:downgrade"), ("timeout", "150ms"), ("retries", "1"), ("hedge", "10ms")];
     let run = scenario(&set).run().unwrap();
-    assert_eq!(["get.tries", "levels.r.3", "get.success"].map(|it| run.metric(it)), [3.0, 0.5, 1.0].map(Some));
+    assert_eq!(["get.tries", "levels.r.3", "get.success"].map(|name| run.metric(name)), [3.0, 0.5, 1.0].map(Some));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The merge of siblings.
+//! Tests custom policies for merging siblings.
 
 use dynamo_sim::{EventKind, Scenario, Status};
 
@@ -31,7 +31,7 @@ fn a_merge_that_drops_items_is_caught_and_shrunk() {
     let file: serde_json::Value = serde_json::from_str(&smallest.json()).unwrap();
     assert!(file["script"].as_array().unwrap().len() <= 4, "{}", smallest.json());
 
-    // The file expects its violation.
+    // The shrunk scenario expects the violation, so it passes only with the faulty policy.
     let status = |text: &str| Scenario::from_text(text).unwrap().policies(&policies("")).run().unwrap().status();
     assert_eq!(status(&smallest.json()), Status::Passed);
     assert_ne!(status(&smallest.json().replace("policy:largest", "policy:union")), Status::Passed);

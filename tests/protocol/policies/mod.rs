@@ -1,4 +1,4 @@
-//! Policies that a user supplies through the public API.
+//! Tests user-defined policies through the public API.
 
 mod detection;
 mod faults;
@@ -13,7 +13,7 @@ use dynamo_sim::{
     Evidence, FailureDetector, Merge, NodeId, Policies, PolicyContext, Replica, ReplicaSelection, Scenario, Sibling,
 };
 
-/// A selection without a memory.
+/// A stateless replica selection policy.
 struct Rank<F>(F);
 
 impl<F: FnMut(&mut PolicyContext, &mut [Replica])> ReplicaSelection for Rank<F> {
@@ -22,7 +22,7 @@ impl<F: FnMut(&mut PolicyContext, &mut [Replica])> ReplicaSelection for Rank<F> 
     }
 }
 
-/// A merge without a memory.
+/// A stateless merge policy.
 struct Keep(fn(&[Sibling]) -> BTreeSet<u32>);
 
 impl Merge for Keep {
@@ -31,7 +31,7 @@ impl Merge for Keep {
     }
 }
 
-/// Suspects a peer that has been silent for a while.
+/// Suspects a peer that has sent no heartbeat for longer than `after`.
 struct Deadline {
     after: Duration,
     heard: BTreeMap<NodeId, Duration>,
@@ -53,7 +53,7 @@ impl FailureDetector for Deadline {
     }
 }
 
-/// Ignores all evidence.
+/// Ignores all evidence and suspects peers at random.
 struct Coin;
 
 impl FailureDetector for Coin {
@@ -84,7 +84,7 @@ fn policies(code: &str) -> Policies {
         })
 }
 
-/// Five clients add to two sets.
+/// Builds a scenario in which five clients add items to two sets.
 fn carts(set: &[(&str, &str)]) -> Scenario {
     let text = r#"{ "version": 1, "duration": "2s",
       "cluster": { "nodes": 5, "versioning": "dotted", "reads": { "ask": "needed" },

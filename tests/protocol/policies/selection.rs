@@ -1,4 +1,4 @@
-//! Replica selection, and what results say of a policy.
+//! Tests custom replica selection, and how results record policies.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ fn a_policy_that_reimplements_least_outstanding_gives_the_same_run() {
     assert_ne!(digest("policy:last"), digest("least_outstanding"));
 }
 
-/// Asserts what it is told, in a cluster whose reads take 3 ms.
+/// Validates the arguments of its callbacks. Assumes that reads take 3 ms.
 #[derive(Default)]
 struct Auditor {
     open: Vec<NodeId>,

@@ -1,4 +1,4 @@
-//! Checks without seeds: one function or one small story each. A check says what is wrong, if anything is.
+//! Mutant checks that need no search over seeds. Each tests one function or one small scenario.
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
@@ -25,13 +25,13 @@ use dynamo_sim::version::{
     ClockScope, NextCounter, Scheme, Siblings, Value, Version, Write, WriteId, coordinate, order,
 };
 
-/// What a check found.
+/// The result of a check. An error describes the violation.
 pub type Checked = Result<(), String>;
 
-/// A check, with the name of what it checks.
+/// A check function and the name of the property it checks.
 type Check = (&'static str, fn() -> Checked);
 
-/// The checks that must catch this bug, by the names of what they check.
+/// Returns the checks that must catch `mutant`.
 pub fn checks_of(mutant: Mutant) -> &'static [Check] {
     match mutant {
         Mutant::MISSING_ACTOR_IS_EQUAL => &[("comparison_is_an_order", comparison_is_an_order)],
@@ -69,28 +69,28 @@ fn wipes_void_durability() -> Result<(), String> {
     }
 }
 
-/// A run that is over without a panic.
+/// Checks that a run finishes without panicking.
 fn a_run_ends() -> Checked {
     let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3, "replication": { "n": 1, "r": 1, "w": 1 } },
       "clients": [ { "name": "users", "arrival": { "open": { "rate": "200/s" } } } ] }"#;
     let loaded = load(&Memory::new("one.json", text), &[]).map_err(|errors| errors.to_string())?;
-    let built = run_config(&loaded.settings[0].spec, 5, &loaded.files).map_err(|wrong| wrong.join("; "))?;
+    let built = run_config(&loaded.settings[0].spec, 5, &loaded.files).map_err(|messages| messages.join("; "))?;
     let simulated = std::panic::catch_unwind(|| dynamo_sim::cluster::run(&built.config, &mut []).digest);
     simulated.map(|_| ()).map_err(|_| "a run panics".into())
 }
 
-/// A write that timed out, and then a read of it: legal.
+/// Checks that reading the value of a timed-out write is linearizable.
 fn what_timed_out_may_have_happened() -> Checked {
     let history = [Operation::open(1, RegisterCall::Write(Some(7))), Operation::new(2, 3, RegisterCall::Read(Some(7)))];
     let verdict = check(&Register { initial: None }, &history, 1_000);
     ensure(verdict == HistoryVerdict::Legal, || format!("a read of a write that timed out is {verdict:?}"))
 }
 
-fn ensure(holds: bool, what: impl FnOnce() -> String) -> Checked {
-    if holds { Ok(()) } else { Err(what()) }
+fn ensure(holds: bool, message: impl FnOnce() -> String) -> Checked {
+    if holds { Ok(()) } else { Err(message()) }
 }
 
-/// All clocks over two actors with up to two events each.
+/// Returns all clocks over two actors with up to two events each.
 fn clocks() -> Vec<Clock> {
     let entry = |actor, counter| Entry { actor: ActorId(actor), counter, at_ms: 0 };
     (0..9)
@@ -101,9 +101,11 @@ fn clocks() -> Vec<Clock> {
 fn comparison_is_an_order() -> Checked {
     for a in &clocks() {
         for b in &clocks() {
-            let (forth, back) = (a.compare(b), b.compare(a));
-            ensure(back == forth.reversed(), || format!("{a} and {b}: {forth:?}, and {back:?} seen from there"))?;
-            ensure((forth == Order::Equal) == (a == b), || format!("{a} and {b} are {forth:?}"))?;
+            let (forward, backward) = (a.compare(b), b.compare(a));
+            ensure(backward == forward.reversed(), || {
+                format!("{a} and {b}: {forward:?}, and {backward:?} seen from there")
+            })?;
+            ensure((forward == Order::Equal) == (a == b), || format!("{a} and {b} are {forward:?}"))?;
         }
         let mut next = a.clone();
         next.increment(ActorId(2), 0);
@@ -115,9 +117,9 @@ fn comparison_is_an_order() -> Checked {
 fn merge_is_a_least_upper_bound() -> Checked {
     for a in &clocks() {
         for b in &clocks() {
-            let both = a.merged(b);
-            ensure(both == b.merged(a), || format!("{a} and {b} merge differently from the other side"))?;
-            ensure(both.descends(a) && both.descends(b), || format!("{a} and {b} merge to {both}"))?;
+            let merged = a.merged(b);
+            ensure(merged == b.merged(a), || format!("{a} and {b} merge differently from the other side"))?;
+            ensure(merged.descends(a) && merged.descends(b), || format!("{a} and {b} merge to {merged}"))?;
         }
     }
     Ok(())
@@ -156,7 +158,7 @@ fn a_put_keeps_what_its_author_had_not_seen() -> Checked {
     ensure(replica.held[..] == [second, third], || format!("held: {:?}", replica.held))
 }
 
-// The sibling explosion: two clients that take turns, each writing from its own last put.
+// Sibling explosion: two clients alternate, each using its own last put as the context.
 fn siblings_are_bounded() -> Checked {
     let siblings = |scheme| {
         let mut replica = Replica::new(scheme);
@@ -220,19 +222,19 @@ fn every_position_lies_in_its_range() -> Checked {
         let tokens =
             BTreeMap::from([(NodeId(0), vec![100, 300]), (NodeId(1), vec![200]), (NodeId(2), vec![u128::MAX - 5])]);
         let layout = Layout::new(Config { boundary, ..ring_config(3, RingKind::Tokens(tokens)) });
-        for at in [100u128, 200, 300, u128::MAX - 5, 0, u128::MAX]
+        for position in [100u128, 200, 300, u128::MAX - 5, 0, u128::MAX]
             .into_iter()
             .flat_map(|token| [token.wrapping_sub(1), token, token.wrapping_add(1)])
         {
-            let segment = layout.segment_of(at);
+            let segment = layout.segment_of(position);
             let bounds = layout.segment_bounds(segment);
-            // Distances clockwise from the start, so that the range over 0 is like any other.
-            let (offset, length) = (at.wrapping_sub(bounds.start), bounds.end.wrapping_sub(bounds.start));
+            // Use clockwise distances from the start, so that the range that wraps around 0 needs no special case.
+            let (offset, length) = (position.wrapping_sub(bounds.start), bounds.end.wrapping_sub(bounds.start));
             let inside = match boundary {
                 Boundary::AtOrAfter => 0 < offset && offset <= length,
                 Boundary::After => offset < length,
             };
-            ensure(inside, || format!("{at} is given to {segment:?}, which is {bounds:?}"))?;
+            ensure(inside, || format!("{position} is given to {segment:?}, which is {bounds:?}"))?;
         }
     }
     Ok(())
@@ -241,21 +243,21 @@ fn every_position_lies_in_its_range() -> Checked {
 fn placement_depends_on_members_only() -> Checked {
     let members = [0, 1, 2, 3, 4].map(NodeId);
     let mut config = ring_config(5, RingKind::RandomTokens { per_node: 4 });
-    let one = Layout::new(config.clone()).initial_ring(&members);
+    let original = Layout::new(config.clone()).initial_ring(&members);
     config.initial_members.reverse();
-    let other = Layout::new(config).initial_ring(&members);
+    let reversed = Layout::new(config).initial_ring(&members);
     let lists = |ring: &dynamo_sim::ring::Ring| -> Vec<Vec<NodeId>> {
         (0..ring.segments()).map(|segment| ring.list(SegmentId(segment)).to_vec()).collect()
     };
-    ensure(lists(&one) == lists(&other), || "the order of joins moves the tokens".into())
+    ensure(lists(&original) == lists(&reversed), || "the order of joins moves the tokens".into())
 }
 
 fn requests_of_two_lives_have_two_names() -> Checked {
-    let first = |life| Slots::new(life).insert(());
+    let first = |incarnation| Slots::new(incarnation).insert(());
     ensure(first(0) != first(1), || "the first requests before and after a crash have one name".into())
 }
 
-/// Racks and capacities are kept by joins, leaves and replacements.
+/// Checks that placement respects racks and capacities after joins, leaves and replacements.
 fn placement_stays_fair() -> Checked {
     let cluster = |ring: &str, nodes: &str| {
         format!(
@@ -277,13 +279,14 @@ fn placement_stays_fair() -> Checked {
         node("e", "z", 4, true),
         node("f", "z", 1, false),
         node("g", "y", 1, false),
-        // Its rack is there after the replacement as well.
+        // Keeps rack x populated after the replacement.
         node("h", "x", 1, true),
     ];
     for ring in [r#"{"random_tokens": {"per_node": 8}}"#, r#"{"equal_partitions": {"per_node": 16}}"#] {
         let text = cluster(ring, &nodes.join(", "));
         let loaded = load(&Memory::new("fair.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        let built = run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|wrong| panic!("{wrong:?}"));
+        let built =
+            run_config(&loaded.settings[0].spec, 1, &loaded.files).unwrap_or_else(|messages| panic!("{messages:?}"));
         if let Finding::Violated { example, .. } = judge(Property::PlacementIsFair, &Rings::of(&built.config), None) {
             return Err(format!("{ring}: {example}"));
         }

@@ -1,7 +1,7 @@
-//! Every seeded bug is caught by what must catch it, and nothing is caught where none is planted.
+//! Tests that every seeded bug is caught by its designated check, and that the check passes without the bug.
 //!
-//! `cargo test --test mutants -- --include-ignored --nocapture` prints a line for each bug; an id like `m17` at the
-//! end runs one. The bug that is planted is the process's, so that one test runs at a time; seeds run side by side.
+//! `cargo test --test mutants -- --include-ignored --nocapture` prints a line for each bug; append an ID such as `m17`
+//! to run just one. The active mutant is process-wide, so tests run one at a time, while seeds run in parallel.
 
 #![cfg(debug_assertions)]
 #![allow(clippy::disallowed_types, clippy::disallowed_macros, reason = "a test reports, and takes turns with others")]
@@ -24,7 +24,7 @@ use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 use crate::common::{Folder, assert_one_with_terms, assert_terms, config_of, folder, load_text, search_size, text};
 use checks::checks_of;
 
-/// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations a client in about 60 s.
+/// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations per client in about 60 s.
 const PROFILE: &str = r#"{
   "version": 1, "duration": "60s", "settle": "40s",
   "cluster": { "nodes": 6, "versioning": "dotted", "anti_entropy": { "every": "2s" }, "hints": { "scan_every": "1s" } },
@@ -35,20 +35,21 @@ const PROFILE: &str = r#"{
   "chaos": {}
 }"#;
 
-/// Fields of the profile with other values.
+/// Overrides of `PROFILE`, as paths and values.
 type Changes = &'static [(&'static str, &'static str)];
 
 const STRICT: (&str, &str) = ("cluster.replication.quorum", "strict");
 const NO_READ_REPAIR: (&str, &str) = ("cluster.read_repair", "off");
 const NO_ANTI_ENTROPY: (&str, &str) = ("cluster.anti_entropy", "off");
 
-/// What a bug needs besides the profile to be seen.
+/// Returns the overrides that are needed to expose `mutant`.
 fn changes(mutant: Mutant) -> Changes {
     match mutant {
         Mutant::STRICT_QUORUM_COUNTS_STAND_INS | Mutant::READ_RETURNS_FIRST_VALUE => &[STRICT],
         Mutant::MISSING_ACTOR_IS_EQUAL => &[
             ("cluster.versioning", r#""vector_clock""#),
-            // A stale read would let the one writer write from an old context, and plain clocks lose by that.
+            // After a stale read, the single writer would write from an old context, which loses writes with plain
+            // clocks.
             STRICT,
             ("clients.users.count", "1"),
         ],
@@ -67,7 +68,7 @@ fn changes(mutant: Mutant) -> Changes {
         }
         Mutant::ACKS_WITHOUT_FLUSH => &[("chaos.crash.disk", r#"{"kept": 1, "tail_lost": 2}"#)],
         Mutant::ACKS_HINTS_ON_ARRIVAL => &[("cluster.storage.write", "1ms")],
-        // The longer a batch is under way, the more comes meanwhile.
+        // The longer a batch is in flight, the more hints arrive meanwhile.
         Mutant::DELETES_HINTS_BEYOND_BATCH => &[("cluster.storage.write", "20ms")],
         Mutant::DROPS_CHANGED_LEFTOVER
         | Mutant::RESTARTS_WITH_INITIAL_VIEW
@@ -81,12 +82,12 @@ fn changes(mutant: Mutant) -> Changes {
     }
 }
 
-fn configs(changes: Changes, seeds: u32) -> Vec<RunConfig> {
-    let loaded = load_text(PROFILE, changes);
+fn configs(overrides: Changes, seeds: u32) -> Vec<RunConfig> {
+    let loaded = load_text(PROFILE, overrides);
     (1..=u64::from(seeds)).map(|seed| config_of(&loaded, 0, seed)).collect()
 }
 
-/// The turn of one bug: it is planted as long as this lives.
+/// Holds exclusive access to the process-wide mutant, and clears the mutant on drop.
 struct Planted {
     _turn: MutexGuard<'static, ()>,
 }
@@ -94,9 +95,9 @@ struct Planted {
 impl Planted {
     fn nothing() -> Planted {
         static TURN: Mutex<()> = Mutex::new(());
-        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         mutant::plant(None);
-        Planted { _turn: turn }
+        Planted { _turn: lock }
     }
 
     fn plant(&self, mutant: Mutant) {
@@ -111,22 +112,22 @@ impl Drop for Planted {
 }
 
 fn judge(config: &RunConfig, property: Property) -> Finding {
-    let wanted = Checks { properties: [property].into(), ..Checks::default() };
-    simulate(config, 0, &wanted, false).findings.remove(&property).expect("it was asked for")
+    let checks = Checks { properties: [property].into(), ..Checks::default() };
+    simulate(config, 0, &checks, false).findings.remove(&property).expect("it was asked for")
 }
 
-/// Clean runs break nothing of what the bug breaks; with the bug some seed within the budget does.
-fn search(turn: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
+/// Asserts that the property holds without the mutant, and that one of the first `seeds` seeds violates it with it.
+fn search(guard: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let configs = configs(changes(mutant), seeds);
     let is_violated = |finding: &Finding| matches!(finding, Finding::Violated { .. });
-    let judged = |config: &RunConfig| (config.seed, judge(config, property));
+    let evaluate = |config: &RunConfig| (config.seed, judge(config, property));
     let clean_runs = configs.par_iter().take(search_size(16, configs.len()));
-    let false_alarm = clean_runs.map(judged).find_any(|(_, finding)| is_violated(finding));
+    let false_alarm = clean_runs.map(evaluate).find_any(|(_, finding)| is_violated(finding));
     assert_eq!(false_alarm, None, "{mutant:?} is not planted");
 
-    turn.plant(mutant);
-    let first = configs.iter().map(judged).find(|(_, finding)| is_violated(finding));
+    guard.plant(mutant);
+    let first = configs.iter().map(evaluate).find(|(_, finding)| is_violated(finding));
     let Some((seed, Finding::Violated { example, .. })) = first else {
         panic!("{mutant:?} is not caught by {name} in {seeds} seeds");
     };
@@ -135,9 +136,9 @@ fn search(turn: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
     eprintln!("{} {name} first broken in seed {seed} of {seeds}: {example}", mutant.id());
 }
 
-/// Some seed of the built-in profile of `check` violates the property. CI shows with the release build that none does
-/// without a bug.
-fn search_in_built_in_profile(turn: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
+/// Asserts that some seed of the built-in `check` profile violates the property. CI uses the release build to verify
+/// that none does without a mutant.
+fn search_in_built_in_profile(guard: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
     let property = Property::from_name(name).unwrap_or_else(|| panic!("{mutant:?}: there is no property {name}"));
     let violation = |seed| {
         let source = built_in();
@@ -147,7 +148,7 @@ fn search_in_built_in_profile(turn: &Planted, mutant: Mutant, name: &'static str
             _ => None,
         }
     };
-    turn.plant(mutant);
+    guard.plant(mutant);
     let seeds: Vec<u64> = (1..=seeds.into()).collect();
     let first = seeds.chunks(8).find_map(|seeds| seeds.par_iter().copied().find_map_first(violation));
     let (seed, example) =
@@ -157,37 +158,37 @@ fn search_in_built_in_profile(turn: &Planted, mutant: Mutant, name: &'static str
     eprintln!("{} {name} first broken in seed {seed} of the built-in profile: {example}", mutant.id());
 }
 
-/// Two runs of one configuration in one process have one name, unless the bug is planted.
-fn search_for_disorder(turn: &Planted, mutant: Mutant, seeds: u32) {
+/// Asserts that two runs of a configuration in one process have the same digest, unless the mutant is active.
+fn search_for_disorder(guard: &Planted, mutant: Mutant, seeds: u32) {
     let configs = configs(changes(mutant), seeds);
     let digest = |config: &RunConfig| dynamo_sim::cluster::run(config, &mut []).digest;
     let differ = |config: &RunConfig| digest(config) != digest(config);
     let clean = configs.iter().find(|config| differ(config)).map(|config| config.seed);
     assert_eq!(clean, None, "{mutant:?} is not planted, and a run is not a function of its seed");
-    turn.plant(mutant);
+    guard.plant(mutant);
     let first = configs.iter().find(|config| differ(config)).map(|config| config.seed);
     eprintln!("{} two runs of a seed differ, budget {seeds}: {first:?}", mutant.id());
     assert!(first.is_some(), "{mutant:?}: two runs are equal with each of {seeds} seeds");
 }
 
 fn is_caught(mutant: Mutant) {
-    let turn = Planted::nothing();
+    let guard = Planted::nothing();
     for (name, check) in checks_of(mutant) {
         assert_eq!(check(), Ok(()), "{mutant:?} is not planted, and {name} does not hold");
-        turn.plant(mutant);
-        let wrong = check().expect_err(&format!("{mutant:?} is not caught by the check of {name}"));
-        eprintln!("{} {name} by a check: {wrong}", mutant.id());
+        guard.plant(mutant);
+        let error = check().expect_err(&format!("{mutant:?} is not caught by the check of {name}"));
+        eprintln!("{} {name} by a check: {error}", mutant.id());
         mutant::plant(None);
     }
     match mutant.caught_by() {
         CaughtBy::Check(name) => {
-            assert!(checks_of(mutant).iter().any(|(of, _)| *of == name), "{mutant:?}: who checks {name}?")
+            assert!(checks_of(mutant).iter().any(|(checked, _)| *checked == name), "{mutant:?}: who checks {name}?")
         }
-        CaughtBy::Seeds("determinism", seeds) => search_for_disorder(&turn, mutant, seeds),
+        CaughtBy::Seeds("determinism", seeds) => search_for_disorder(&guard, mutant, seeds),
         CaughtBy::Seeds(name, seeds) if mutant >= Mutant::TOMBSTONE_TAKES_SIBLINGS => {
-            search_in_built_in_profile(&turn, mutant, name, seeds)
+            search_in_built_in_profile(&guard, mutant, name, seeds)
         }
-        CaughtBy::Seeds(name, seeds) => search(&turn, mutant, name, seeds),
+        CaughtBy::Seeds(name, seeds) => search(&guard, mutant, name, seeds),
     }
 }
 
@@ -285,19 +286,19 @@ each! {
     p02_a_false_guarantee_is_caught = P02;
 }
 
-/// A bug that any judge must see, through the whole of the library: scenario, run, finding.
+/// Tests a bug that any checker must detect, end to end: scenario, run and finding.
 #[test]
 fn a_seeded_bug_that_repeats_a_node_in_a_preference_list_is_reported_as_a_violation() {
-    let turn = Planted::nothing();
-    // Racks would keep the first N apart all the same.
+    let guard = Planted::nothing();
+    // With racks, the first N nodes would be distinct despite the bug.
     let config = || configs(&[("cluster.ring", r#"{"random_tokens": {"per_node": 8}}"#)], 1).remove(0);
     assert_eq!(judge(&config(), Property::ListsAreDistinct), Finding::Held);
-    turn.plant(Mutant::LIST_REPEATS_NODE);
+    guard.plant(Mutant::LIST_REPEATS_NODE);
     let found = judge(&config(), Property::ListsAreDistinct);
     assert!(matches!(found, Finding::Violated { violations: 1.., .. }), "{found:?}");
 }
 
-/// Neither bug needs a fault: a late write is enough to show it.
+/// Neither bug needs a fault: a delayed write is enough to expose it.
 #[test]
 fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
     let file = r#"{ "version": 2, "duration": "10s", "expect": ["acks_are_honest", "regular"],
@@ -315,7 +316,7 @@ fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
     }
 }
 
-/// Three settings of twelve seeds; the bug is met in two runs of the first.
+/// Three settings with twelve seeds each. The bug triggers in two runs of the first setting.
 const POINTS: &str = r#"{
   "version": 1, "duration": "500ms", "settle": "1s", "cluster": { "nodes": 5 },
   "clients": [ { "name": "users", "count": 4, "arrival": { "open": { "rate": "400/s" } },
@@ -327,10 +328,10 @@ const POINTS: &str = r#"{
     { "name": "r", "path": "cluster.replication.r", "values": [1] } ] }
 }"#;
 
-/// How errors blame the simulator, and not the scenario or a policy.
+/// The phrase by which an error blames the simulator rather than the scenario or a policy.
 const OWN_BUG: &str = "bug of the program";
 
-/// Exit status and standard error of a command.
+/// Runs a command and returns its exit status and standard error.
 fn program(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
     let output = folder.run(arguments);
     (output.status.code(), text(&output.stderr))
@@ -339,56 +340,61 @@ fn program(folder: &Folder, arguments: &str) -> (Option<i32>, String) {
 #[test]
 fn a_run_that_panics_does_not_take_the_others_with_it() {
     let folder = folder(&[("points.json", POINTS)]);
-    let (status, said) = program(&folder, "sweep points.json -q -o whole");
-    assert_eq!(status, Some(1), "without the bug the expectation is broken: {said}");
+    let (status, stderr) = program(&folder, "sweep points.json -q -o whole");
+    assert_eq!(status, Some(1), "without the bug the expectation is broken: {stderr}");
 
-    let (status, said) = program(&folder, "sweep points.json -q -o out --mutant P01");
-    assert_eq!(status, Some(70), "it ranks before what is broken: {said}");
+    let (status, stderr) = program(&folder, "sweep points.json -q -o out --mutant P01");
+    assert_eq!(status, Some(70), "it ranks before what is broken: {stderr}");
     for seed in [5, 10] {
         let run = format!("points.json, setting 0 (n=1, w=1, r=1), seed {seed}:");
-        assert_one_with_terms(said.lines(), &[&run, OWN_BUG, "the planted bug"]);
-        assert!(said.contains(&format!("; dynamo-sim replay points.json --setting 0 --seed {seed}\n")), "{said}");
+        assert_one_with_terms(stderr.lines(), &[&run, OWN_BUG, "the planted bug"]);
+        assert!(stderr.contains(&format!("; dynamo-sim replay points.json --setting 0 --seed {seed}\n")), "{stderr}");
     }
-    // The runs of all others are those that they are without the bug, and the two have a row.
-    let (whole, found) = (folder.read("whole/runs.csv"), folder.read("out/runs.csv"));
-    for (row, (before, now)) in whole.lines().zip(found.lines()).enumerate() {
+    // The other runs are unaffected by the bug, and the two that panic still have a row.
+    let (baseline, actual) = (folder.read("whole/runs.csv"), folder.read("out/runs.csv"));
+    for (row, (before, after)) in baseline.lines().zip(actual.lines()).enumerate() {
         if row == 5 || row == 10 {
-            let begins = format!("0,1,1,1,{row},,failed,,");
-            assert!(now.starts_with(&begins), "{now}");
+            let prefix = format!("0,1,1,1,{row},,failed,,");
+            assert!(after.starts_with(&prefix), "{after}");
         } else {
-            assert_eq!(before, now);
+            assert_eq!(before, after);
         }
     }
-    assert_eq!(whole.lines().count(), found.lines().count());
+    assert_eq!(baseline.lines().count(), actual.lines().count());
     let summary: serde_json::Value = serde_json::from_str(&folder.read("out/summary.json")).expect("it is JSON");
     assert_eq!((&summary["status"], summary["failed"].as_array().map(Vec::len)), (&"failed".into(), Some(2)));
     assert_eq!(summary["failed"][1]["replay"], "dynamo-sim replay points.json --setting 0 --seed 10");
 
-    // One alone leaves no results; shards and a sweep that is taken up come to the same.
-    let (status, said) = program(&folder, "replay points.json --setting 0 --seed 5 --mutant P01");
-    assert!(status == Some(70) && said.contains("the planted bug is not met (cluster/simulation.rs:"), "{said}");
-    let one = "run points.json --set sweep=null --set cluster.replication={\"n\":1,\"r\":1,\"w\":1} --seed 5 --history";
-    let (status, said) = program(&folder, &format!("{one} -o one --mutant P01"));
-    assert!(status == Some(70) && said.contains("dynamo-sim replay points.json --seed 5 --set sweep=null"), "{said}");
+    // A single run that panics leaves no results. Sharded and resumed sweeps give the same outcome.
+    let (status, stderr) = program(&folder, "replay points.json --setting 0 --seed 5 --mutant P01");
+    assert!(status == Some(70) && stderr.contains("the planted bug is not met (cluster/simulation.rs:"), "{stderr}");
+    let single_run =
+        "run points.json --set sweep=null --set cluster.replication={\"n\":1,\"r\":1,\"w\":1} --seed 5 --history";
+    let (status, stderr) = program(&folder, &format!("{single_run} -o one --mutant P01"));
+    assert!(
+        status == Some(70) && stderr.contains("dynamo-sim replay points.json --seed 5 --set sweep=null"),
+        "{stderr}"
+    );
     assert_eq!(folder.files("one").len(), 0, "nothing half-written is left");
     for number in 1..=2 {
-        let (status, said) =
+        let (status, stderr) =
             program(&folder, &format!("sweep points.json --shard {number}/2 -q -o {number} --mutant P01"));
-        assert_eq!(status, Some(70), "{said}");
+        assert_eq!(status, Some(70), "{stderr}");
     }
-    let (status, said) = program(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
-    assert_eq!(status, Some(70), "{said}");
-    assert_terms(&said, &["1 is complete", "failed"]);
-    let (status, said) = program(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
-    assert_eq!(status, Some(70), "{said}");
-    assert_eq!(folder.read("merged/runs.csv"), found);
-    // A journal that has all runs, also the failed: nothing is played again, and it is said again.
+    let (status, stderr) = program(&folder, "sweep points.json --shard 1/2 -q -o 1 --resume");
+    assert_eq!(status, Some(70), "{stderr}");
+    assert_terms(&stderr, &["1 is complete", "failed"]);
+    let (status, stderr) = program(&folder, "merge points.json 1 2 -q -o merged --mutant P01");
+    assert_eq!(status, Some(70), "{stderr}");
+    assert_eq!(folder.read("merged/runs.csv"), actual);
+    // If the journal has all runs, including failed ones, nothing is rerun and the failure is reported again.
     std::fs::create_dir(folder.join("resumed")).expect("it can be made");
     std::fs::copy(folder.join("1/runs.jsonl"), folder.join("resumed/journal.partial")).expect("it can be copied");
-    let (status, again) = program(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
-    assert!(status == Some(70) && again.contains(OWN_BUG), "{again}");
+    let (status, resumed_stderr) =
+        program(&folder, "sweep points.json --shard 1/2 -q -o resumed --resume --mutant P01");
+    assert!(status == Some(70) && resumed_stderr.contains(OWN_BUG), "{resumed_stderr}");
     assert_eq!(folder.read("resumed/runs.jsonl"), folder.read("1/runs.jsonl"));
 
-    let (status, said) = program(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");
-    assert_eq!(status, Some(70), "{said}");
+    let (status, stderr) = program(&folder, "check points.json --as-is --seeds 3..6 --mutant P01");
+    assert_eq!(status, Some(70), "{stderr}");
 }

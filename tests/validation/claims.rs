@@ -1,5 +1,5 @@
-//! The ledger of claims, `docs/claims.json`: each row has a verdict, the scenarios and tests that it names exist and say
-//! the same, and the scripts among them come out as they say. What takes longer is run by `scripts/scenarios.sh`.
+//! Checks the ledger of claims, `docs/claims.json`: each row has a verdict, the scenarios and tests it cites exist and
+//! agree with it, and scripted scenarios meet their expectations. `scripts/scenarios.sh` runs the longer scenarios.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -10,11 +10,11 @@ use serde_json::Value as Json;
 
 use crate::common::{folder, printed, read, read_json, root, run};
 
-/// How many claims there are by letter.
+/// Number of claims for each ID prefix.
 const CLAIMS: [(&str, usize); 8] =
     [("A", 16), ("B", 18), ("C", 10), ("Q", 22), ("V", 14), ("H", 13), ("G", 10), ("M", 6)];
 
-/// Claims that no run decides: a matter of words.
+/// Claims about terminology, which no run can decide.
 const WITHOUT_A_RUN: [&str; 1] = ["G8"];
 
 fn text<'j>(row: &'j Json, field: &str) -> &'j str {
@@ -29,7 +29,7 @@ fn ledger() -> Vec<Json> {
     list(&read_json("docs/claims.json")).to_vec()
 }
 
-/// All scenarios, with their paths from the root.
+/// Returns all scenarios with their paths relative to the repository root.
 fn scenarios() -> Vec<(String, Json)> {
     let folders = ["scenarios", "scenarios/claims"];
     let names = folders.iter().flat_map(|folder| {
@@ -57,29 +57,31 @@ fn the_claims_table_has_one_complete_row_per_claim_in_order() {
 
 #[test]
 fn the_claims_table_and_the_scenarios_it_cites_give_the_same_verdicts() {
-    let mut of_scenarios: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
+    let mut scenario_verdicts: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
     for (path, scenario) in scenarios() {
         let decided: BTreeSet<&str> = list(&scenario["expect"]).iter().filter_map(|e| e["claim"].as_str()).collect();
         let claimed = scenario["claims"].as_object().cloned().unwrap_or_default();
         for (id, verdict) in &claimed {
             assert!(decided.contains(id.as_str()), "an expectation of {path} decides {id}");
             let verdict = verdict.as_str().expect("a verdict is a word").replace('_', " ");
-            of_scenarios.entry(id.clone()).or_default().insert(path.clone(), verdict);
+            scenario_verdicts.entry(id.clone()).or_default().insert(path.clone(), verdict);
         }
     }
     for row in ledger() {
         let (id, verdict) = (text(&row, "id"), text(&row, "verdict"));
         assert!(["holds", "holds if", "fails"].contains(&verdict), "{id}: {verdict}");
-        let mut named = BTreeMap::new();
-        for by in list(&row["by"]).iter().map(|by| by.as_str().expect("a path is text")) {
-            match by.split_once("::") {
-                Some((file, test)) => assert!(read(file).contains(&format!("fn {test}(")), "{id}: {by} is a test"),
-                None => drop(named.insert(by.to_string(), verdict.to_string())),
+        let mut cited = BTreeMap::new();
+        for citation in list(&row["by"]).iter().map(|citation| citation.as_str().expect("a path is text")) {
+            match citation.split_once("::") {
+                Some((file, test)) => {
+                    assert!(read(file).contains(&format!("fn {test}(")), "{id}: {citation} is a test")
+                }
+                None => drop(cited.insert(citation.to_string(), verdict.to_string())),
             }
         }
-        assert_eq!(named, of_scenarios.remove(id).unwrap_or_default(), "{id}: ledger, then scenarios");
+        assert_eq!(cited, scenario_verdicts.remove(id).unwrap_or_default(), "{id}: ledger, then scenarios");
     }
-    assert!(of_scenarios.is_empty(), "claims without a row: {of_scenarios:?}");
+    assert!(scenario_verdicts.is_empty(), "claims without a row: {scenario_verdicts:?}");
 }
 
 #[test]
@@ -119,7 +121,7 @@ fn the_scripted_scenarios_of_claims_meet_their_expectations() {
     assert!(simulated >= 40, "only {simulated} scripts were played");
 }
 
-/// A change to a script that makes its claim untrue, or true where it is not.
+/// Scenarios, each with an override that falsifies its claim or makes a false claim true.
 const OTHERWISE: [(&str, &str); 30] = [
     ("a1-a2-list-and-context", "script.blind.put.context=with-context"),
     ("a5-q22-when-writes-fail", "cluster.replication.stand_in_acks=ignore"),

@@ -1,8 +1,8 @@
-//! How often the advice of a sweep is wrong. Sweeps are drawn from a pool of real runs, whose operations together are the truth, or
-//! from a distribution.
+//! Measures how often a sweep's advice is wrong. Sweeps are sampled from a distribution, or from a pool of real runs
+//! whose combined operations serve as ground truth.
 //!
-//! The short test runs with every `cargo test`. The long one writes the page `results/reference/error-rates.md`;
-//! `scripts/reference.sh error-rates` runs it.
+//! The short test is part of the slow tier. The long one generates `results/reference/error-rates.md`, and is run by
+//! `scripts/reference.sh error-rates`.
 
 use dynamo_sim::campaign::Campaign;
 use dynamo_sim::campaign::advice::axes::Contender;
@@ -23,14 +23,14 @@ use rayon::prelude::*;
 
 use crate::common::{Set, assert_golden, load_file};
 
-/// One measured rate, and the most that it may be.
+/// A measured error rate and its upper limit.
 struct Rate {
     what: String,
     rate: f64,
     most: f64,
 }
 
-/// Counts the sweeps in which something goes wrong.
+/// Measures error rates, each over `sweeps` sampled sweeps.
 struct Study {
     sweeps: u64,
     rates: Vec<Rate>,
@@ -49,34 +49,34 @@ impl Study {
         }
     }
 
-    /// The 95 % interval of a harm misses the pool's share.
+    /// Measures how often the 95 % interval of a harm misses the pool's true fraction.
     fn harms(&mut self, name: &str, runs: &[Sample], kind: HarmKind, most: f64) {
         let truth = Harm::of(0, kind, runs).expect("it was measured");
         assert!(truth.total > 0, "{name} has no {}", kind.words());
         for seeds in [3, 8, 30, 100] {
             let what = format!("the interval misses the {} of {name} ({}), {seeds} seeds", kind.words(), truth.text());
-            self.measure(what, most, |draws| {
-                let harm = Harm::of(0, kind, &drawn(runs, seeds, draws)).expect("it was measured");
+            self.measure(what, most, |rng| {
+                let harm = Harm::of(0, kind, &drawn(runs, seeds, rng)).expect("it was measured");
                 !(harm.low..=harm.high).contains(&truth.fraction)
             });
         }
     }
 
-    /// One of some settings, of which none is worse, is called dominated.
+    /// Measures how often any of `settings`, none of which is really worse, is reported as dominated.
     fn dominance(&mut self, what: &str, pool: &Pool, settings: &[u32], seeds: usize, most: f64) {
-        self.measure(format!("{what}, {seeds} seeds"), most, |draws| {
-            let mut places: Vec<usize> = (0..pool.evidence.settings[0].len()).collect();
-            draws.shuffle(&mut places);
-            places[..seeds].sort_unstable();
-            let own = |runs: &Vec<Sample>| places[..seeds].iter().map(|place| runs[*place].clone()).collect();
+        self.measure(format!("{what}, {seeds} seeds"), most, |rng| {
+            let mut indices: Vec<usize> = (0..pool.evidence.settings[0].len()).collect();
+            rng.shuffle(&mut indices);
+            indices[..seeds].sort_unstable();
+            let select = |runs: &Vec<Sample>| indices[..seeds].iter().map(|index| runs[*index].clone()).collect();
             let mut evidence = Evidence::new(0);
-            evidence.settings = pool.evidence.settings.iter().map(own).collect();
+            evidence.settings = pool.evidence.settings.iter().map(select).collect();
             let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
-            frontier.expect("they are compared").dominated.iter().any(|one| settings.contains(&one.setting))
+            frontier.expect("they are compared").dominated.iter().any(|dominated| settings.contains(&dominated.setting))
         });
     }
 
-    /// A setting whose truth is exactly on the bound is said to meet it, with a budget of 80 seeds.
+    /// Measures how often a setting whose true value lies exactly on the bound is reported to meet it, within 80 seeds.
     fn verdicts(
         &mut self,
         what: &str,
@@ -86,8 +86,8 @@ impl Study {
     ) {
         for (settings, most) in [1, 22].into_iter().zip(most) {
             let trial = Trial::new(std::slice::from_ref(bound), settings, Sampling::Choice.analyses(80));
-            self.measure(format!("a false \"meets\" among {settings}: {what}"), most, |draws| {
-                (0..settings).any(|_| meets(&trial, || run(draws)))
+            self.measure(format!("a false \"meets\" among {settings}: {what}"), most, |rng| {
+                (0..settings).any(|_| meets(&trial, || run(rng)))
             });
         }
     }
@@ -95,30 +95,30 @@ impl Study {
     /// Measures the rate of wrong verdicts for a percentile of real runs, with the bound set to the percentile of all
     /// their operations. Also measures how often the 95 % interval at the first interim analysis of `--precision`
     /// misses that value.
-    fn percentile(&mut self, what: &str, runs: &[Distributions], asked: (&str, Option<&str>), most: [f64; 3]) {
-        let truth = pooled(&below(asked, 1.0), runs.iter()).value;
-        let bound = below(asked, truth);
+    fn percentile(&mut self, what: &str, runs: &[Distributions], metric: (&str, Option<&str>), most: [f64; 3]) {
+        let truth = pooled(&below(metric, 1.0), runs.iter()).value;
+        let bound = below(metric, truth);
         let readings: Vec<Reading> = runs.iter().map(|run| bound.read_latencies(run).expect("it has gets")).collect();
-        self.verdicts(what, &bound, [most[0], most[1]], |draws| *one_of(&readings, draws));
-        self.measure(format!("the interval misses {what}, 40 seeds"), most[2], |draws| {
-            let drawn: Vec<&Distributions> = (0..40).map(|_| one_of(runs, draws)).collect();
-            let (low, high) = pooled(&bound, drawn.into_iter()).interval.expect("there are several runs");
+        self.verdicts(what, &bound, [most[0], most[1]], |rng| *one_of(&readings, rng));
+        self.measure(format!("the interval misses {what}, 40 seeds"), most[2], |rng| {
+            let sample: Vec<&Distributions> = (0..40).map(|_| one_of(runs, rng)).collect();
+            let (low, high) = pooled(&bound, sample.into_iter()).interval.expect("there are several runs");
             !(low..=high).contains(&truth)
         });
     }
 
-    /// What needs no pool.
+    /// Measures the error rates that use synthetic distributions instead of a pool.
     fn synthetic(&mut self) {
         for seeds in [5, 12] {
-            self.measure(format!("one of 8 equal log-normal settings is dominated, {seeds} seeds"), 0.07, |draws| {
-                let latencies = (0..8).map(|_| (0..seeds).map(|_| Some(log_normal(0.3, draws))).collect()).collect();
+            self.measure(format!("one of 8 equal log-normal settings is dominated, {seeds} seeds"), 0.07, |rng| {
+                let latencies = (0..8).map(|_| (0..seeds).map(|_| Some(log_normal(0.3, rng))).collect()).collect();
                 dominators(&[latencies], 8).iter().any(|by| !by.is_empty())
             });
         }
-        // Of 10,000 operations a log-normal number is slow, 100 in the mean.
-        let run = |draws: &mut Stream| {
-            let mean = 100.0 * log_normal(0.3, draws) / exp(0.3 * 0.3 / 2.0);
-            let count = (mean + sqrt(mean) * normal_quantile(draws.unit().max(1e-12))).round() as u64;
+        // The number of slow operations out of 10,000 is log-normal with mean 100.
+        let run = |rng: &mut Stream| {
+            let mean = 100.0 * log_normal(0.3, rng) / exp(0.3 * 0.3 / 2.0);
+            let count = (mean + sqrt(mean) * normal_quantile(rng.unit().max(1e-12))).round() as u64;
             Reading::Events(Events { count, operations: 10_000 })
         };
         self.verdicts(
@@ -131,7 +131,7 @@ impl Study {
 
     fn losses(&mut self, name: &str, runs: &[Sample], most: [f64; 2]) {
         let truth = Harm::of(0, HarmKind::LostWrites, runs).expect("it was measured");
-        let run = |draws: &mut Stream| Reading::Events(one_of(runs, draws).harms[HarmKind::LostWrites as usize]);
+        let run = |rng: &mut Stream| Reading::Events(one_of(runs, rng).harms[HarmKind::LostWrites as usize]);
         self.verdicts(
             &format!("the lost writes of {name}"),
             &below(("lost.fraction", None), truth.fraction),
@@ -141,7 +141,7 @@ impl Study {
     }
 }
 
-/// The runs of a scenario of `tests/data/advice`.
+/// The runs of a scenario in `tests/data/advice`.
 struct Pool {
     contenders: Vec<Contender>,
     evidence: Evidence,
@@ -152,13 +152,13 @@ fn pool(name: &str, set: Set<'_>, seeds: u64) -> Pool {
     let campaign = Campaign::new(loaded, Some((1, seeds))).expect("it is valid");
     let jobs = campaign.jobs().into_par_iter();
     let runs: Vec<_> = jobs.map(|(setting, seed)| campaign.simulate_one(setting, seed).expect("it runs")).collect();
-    let mut folded = Aggregate::default();
-    runs.into_iter().for_each(|run| assert!(folded.add(run)));
+    let mut aggregate = Aggregate::default();
+    runs.into_iter().for_each(|run| assert!(aggregate.add(run)));
     let contenders = Contender::all(&campaign.loaded, 1).expect("it is valid");
-    Pool { contenders, evidence: campaign.evidence(&folded).expect("the runs are in memory") }
+    Pool { contenders, evidence: campaign.evidence(&aggregate).expect("the runs are in memory") }
 }
 
-/// The latencies of each run of a scenario of `tests/data` with one setting.
+/// Returns the latencies of each run of a single-setting scenario in `tests/data`.
 fn latencies(name: &str, set: Set<'_>, seeds: u64) -> Vec<Distributions> {
     let campaign =
         Campaign::new(load_file(format!("tests/data/{name}.json"), set), Some((1, seeds))).expect("it is valid");
@@ -166,24 +166,24 @@ fn latencies(name: &str, set: Set<'_>, seeds: u64) -> Vec<Distributions> {
     campaign.jobs().into_par_iter().map(run).map(|run| Distributions { freshness: Default::default(), ..run }).collect()
 }
 
-/// The percentile that a bound is about, of these runs together.
+/// Estimates the percentile that `bound` refers to, pooled over `runs`.
 fn pooled<'a>(bound: &Requirement, runs: impl Iterator<Item = &'a Distributions> + Clone) -> Latency {
-    let mut all = Distributions::default();
-    runs.clone().zip(0..).for_each(|(run, seed)| all.add(run, seed));
-    let mut estimator = Estimator::new(vec![bound.percentile().expect("it is one").clone()], &all);
+    let mut combined = Distributions::default();
+    runs.clone().zip(0..).for_each(|(run, seed)| combined.add(run, seed));
+    let mut estimator = Estimator::new(vec![bound.percentile().expect("it is one").clone()], &combined);
     runs.for_each(|run| estimator.add(run));
     estimator.finish(TAIL).remove(0)
 }
 
-fn one_of<'a, T>(all: &'a [T], draws: &mut Stream) -> &'a T {
-    &all[draws.below(all.len() as u64) as usize]
+fn one_of<'a, T>(items: &'a [T], rng: &mut Stream) -> &'a T {
+    &items[rng.below(items.len() as u64) as usize]
 }
 
-fn drawn(runs: &[Sample], seeds: usize, draws: &mut Stream) -> Vec<Sample> {
-    (0..seeds).map(|_| one_of(runs, draws).clone()).collect()
+fn drawn(runs: &[Sample], seeds: usize, rng: &mut Stream) -> Vec<Sample> {
+    (0..seeds).map(|_| one_of(runs, rng).clone()).collect()
 }
 
-/// Whether a setting meets its bound, if it gets seeds as long as its verdict is open.
+/// Returns whether a setting meets its bound when seeds are added until the verdict is decided.
 fn meets(trial: &Trial<'_>, mut reading: impl FnMut() -> Reading) -> bool {
     let mut runs: Vec<Sample> = Vec::new();
     let mut next_analysis = Some(5);
@@ -198,12 +198,12 @@ fn meets(trial: &Trial<'_>, mut reading: impl FnMut() -> Reading) -> bool {
     trial.judge(&runs).fit == Fit::Meets
 }
 
-/// With the geometric mean 1.
-fn log_normal(sigma: f64, draws: &mut Stream) -> f64 {
-    exp(sigma * normal_quantile(draws.unit().max(1e-12)))
+/// Samples a log-normal value with geometric mean 1.
+fn log_normal(sigma: f64, rng: &mut Stream) -> f64 {
+    exp(sigma * normal_quantile(rng.unit().max(1e-12)))
 }
 
-/// A bound on a metric in a window.
+/// Returns an upper bound on a metric, optionally restricted to a window.
 fn below((path, window): (&str, Option<&str>), limit: f64) -> Requirement {
     let narrow = Narrow { window: window.map(String::from), ..Narrow::default() };
     let query = Query { metric: Metric::from_path(path).expect("it is a metric"), narrow };

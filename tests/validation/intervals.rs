@@ -1,8 +1,9 @@
-//! How often the intervals over seeds cover the truth, where the truth is exact: groups of runs with other seeds, each
-//! with the interval that a sweep prints, beside the level that it prints.
+//! Measures the coverage of confidence intervals over seeds, in a scenario whose true values are known exactly. Each
+//! group of runs has its own seeds, and yields the interval that a sweep would print. The fraction of intervals that
+//! cover the true value is compared with the printed confidence level.
 //!
-//! The short test runs with every `cargo test`. The long one writes the page `results/reference/intervals.md`;
-//! `scripts/reference.sh intervals` runs it.
+//! The short test is part of the slow tier. The long one generates `results/reference/intervals.md`, and is run by
+//! `scripts/reference.sh intervals`.
 
 use std::fmt::Write;
 
@@ -18,12 +19,12 @@ use rayon::prelude::*;
 
 use crate::common::{assert_golden, search_size};
 
-/// Operations of a run, one after the other: enough for a P99.
+/// Number of sequential operations per run, enough for a P99.
 const OPERATIONS: u64 = 1_000;
-/// Replicas, as many as seeds at most.
+/// Replica counts. Each is also the number of seeds in a group.
 const REPLICAS: [u32; 2] = [8, 16];
 
-/// A write to all N replicas, acknowledged by the W-th fastest; nothing but the way there takes time.
+/// Returns a scenario whose writes go to all N replicas and wait for the W-th fastest. Only write requests take time.
 fn scenario(n: u32, w: u32) -> Loaded {
     let text = format!(
         r#"{{
@@ -43,10 +44,10 @@ fn scenario(n: u32, w: u32) -> Loaded {
     load(&Memory::new("intervals.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// What two settings came to with one seed.
+/// The statistics of two settings for one seed.
 type Pair = [[f64; 3]; 2];
 
-/// Mean, median and P99 of the writes of a run, in milliseconds.
+/// Returns the mean, median and P99 write latency of a run, in milliseconds.
 fn run(loaded: &Loaded, seed: u64) -> [f64; 3] {
     let built = run_config(&loaded.settings[0].spec, seed, &loaded.files).expect("the scenario makes a run");
     let simulated = simulate(&built.config, 0, &Checks::default(), true);
@@ -57,28 +58,29 @@ fn run(loaded: &Loaded, seed: u64) -> [f64; 3] {
     })
 }
 
-/// Mean and third central moment's share of the variance, κ3/κ2, of a sum of exponentials with these rates: the spacings
-/// of order statistics (Rényi 1953).
+/// Returns the mean and κ3/κ2 (third central moment over variance) of a sum of exponentials with these rates, which
+/// are the spacings of order statistics (Rényi 1953).
 fn moments(rates: impl Iterator<Item = u32> + Clone) -> (f64, f64) {
     let sum = |power: f64| rates.clone().map(|rate| pow(f64::from(rate), -power)).sum::<f64>();
     (sum(1.0), 2.0 * sum(3.0) / sum(2.0))
 }
 
-/// The median of the mean of many draws: a little less than their mean if they lean to the right (Cornish and Fisher 1938).
+/// Returns the median of the sample mean, which is slightly below the mean for a right-skewed distribution (Cornish and
+/// Fisher 1938).
 fn median_of_mean((mean, skew): (f64, f64)) -> f64 {
     mean - skew / (6.0 * OPERATIONS as f64)
 }
 
-/// The median of the order statistic that stands for the quantile q of the draws of one run, where a draw is the W-th
-/// smallest of N exponentials: David and Nagaraja, twice.
+/// Returns the median of a run's sample quantile `q`, where each sample is the W-th smallest of N exponentials. Applies
+/// the distribution of order statistics (David and Nagaraja) twice.
 fn median_of_quantile(n: u32, w: u32, q: f64) -> f64 {
     let rank = (q * OPERATIONS as f64).ceil();
     let share = beta_p_inverse(rank, OPERATIONS as f64 - rank + 1.0, 0.5);
-    let of_one = beta_p_inverse(f64::from(w), f64::from(n - w + 1), share);
-    -ln(1.0 - of_one)
+    let single_delay_cdf = beta_p_inverse(f64::from(w), f64::from(n - w + 1), share);
+    -ln(1.0 - single_delay_cdf)
 }
 
-/// A number and how often its interval covered the truth.
+/// A statistic, and how often its interval covered the true value.
 struct Row {
     seeds: u32,
     what: &'static str,
@@ -92,15 +94,15 @@ impl Row {
         self.covered as f64 / self.groups as f64
     }
 
-    /// Three binomial standard errors of the printed level.
+    /// Returns three binomial standard errors of the printed confidence level.
     fn allowed(&self) -> f64 {
         let level = level(self.seeds as usize);
         3.0 * (level * (1.0 - level) / self.groups as f64).sqrt()
     }
 }
 
-/// So many groups over 8 seeds with eight replicas, and over 16 with sixteen. The two settings of a pair are W = 1 and
-/// half of the replicas, with the same seeds.
+/// Measures coverage over `groups` groups of 8 seeds with 8 replicas, and of 16 seeds with 16 replicas. Each pair runs
+/// W = 1 and W = N/2 with the same seed.
 fn measure(groups: usize) -> Vec<Row> {
     let mut rows = Vec::new();
     for n in REPLICAS {
@@ -118,22 +120,22 @@ fn measure(groups: usize) -> Vec<Row> {
             };
             runs.chunks(n as usize).filter(covers).count()
         };
-        let of = |at: usize| {
+        let interval_for = |statistic: usize| {
             move |group: &[Pair]| {
-                median_interval(&group.iter().map(|run| run[1][at]).collect::<Vec<_>>()).expect("there are runs")
+                median_interval(&group.iter().map(|run| run[1][statistic]).collect::<Vec<_>>()).expect("there are runs")
             }
         };
         let difference = |group: &[Pair]| {
-            let [b, a] = [0, 1].map(|of| group.iter().map(|run| Some(run[of][0])).collect::<Vec<_>>());
+            let [b, a] = [0, 1].map(|setting| group.iter().map(|run| Some(run[setting][0])).collect::<Vec<_>>());
             paired(&a, &b).expect("there are runs")
         };
         let mut row = |what, truth: f64, interval: &dyn Fn(&[Pair]) -> MedianInterval| {
             rows.push(Row { seeds: n, what, truth, covered: count(truth, interval), groups });
         };
-        row("mean", median_of_mean(moments(n - w + 1..=n)), &of(0));
-        row("p50", median_of_quantile(n, w, 0.5), &of(1));
-        row("p99", median_of_quantile(n, w, 0.99), &of(2));
-        // All spacings but the first, which W = 1 waits for.
+        row("mean", median_of_mean(moments(n - w + 1..=n)), &interval_for(0));
+        row("p50", median_of_quantile(n, w, 0.5), &interval_for(1));
+        row("p99", median_of_quantile(n, w, 0.99), &interval_for(2));
+        // All spacings except the first, which W = 1 also waits for.
         row("difference of means", median_of_mean(moments(n - w + 1..=n - 1)), &difference);
     }
     rows
@@ -142,12 +144,12 @@ fn measure(groups: usize) -> Vec<Row> {
 fn check(rows: &[Row]) {
     let level = |row: &Row| level(row.seeds as usize);
     let is_off = |row: &&Row| (row.share() - level(row)).abs() > row.allowed();
-    let say = |row: &Row| {
+    let describe = |row: &Row| {
         let Row { seeds, what, truth, covered, groups } = row;
         format!("{what} over {seeds} seeds: {covered} of {groups} intervals cover {truth}, the level is {}", level(row))
     };
-    let off: Vec<String> = rows.iter().filter(is_off).map(say).collect();
-    assert!(off.is_empty(), "{}", off.join("\n"));
+    let failures: Vec<String> = rows.iter().filter(is_off).map(describe).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! The page of the ledger, `results/reference/ledger.md`: every claim of `docs/claims.json` with what the runs of its scenarios
-//! say. `scripts/reference.sh ledger` writes it anew; what needs no run is held together by `tests/validation/claims.rs`.
+//! Checks `results/reference/ledger.md`, which lists every claim in `docs/claims.json` with the results of its
+//! scenarios. `scripts/reference.sh ledger` regenerates the page. The quicker checks are in
+//! `tests/validation/claims.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,7 +12,7 @@ use crate::common::{assert_golden, folder, is_renewing, read, search_size, teste
 
 const PAGE: &str = "results/reference/ledger.md";
 
-/// The long scenarios whose expectations also hold with fewer seeds, and those seeds.
+/// Long scenarios whose expectations also hold with fewer seeds, and the reduced seed counts.
 const FEWER_SEEDS: [(&str, &str); 5] = [
     ("scenarios/ablations.json", "1"),
     ("scenarios/black-friday.json", "1"),
@@ -24,7 +25,7 @@ fn shortened_scenarios() -> &'static [(&'static str, &'static str)] {
     if is_renewing() { &[] } else { search_size(&FEWER_SEEDS[..], &[]) }
 }
 
-/// The lines of the page, without the numbers of the shortened scenarios.
+/// Returns the lines of the page, without the results of the shortened scenarios.
 fn comparable_lines(page: &str) -> Vec<&str> {
     let mut lines = Vec::new();
     let mut is_shortened = false;
@@ -40,7 +41,7 @@ fn comparable_lines(page: &str) -> Vec<&str> {
     lines
 }
 
-/// Letters of the claims, and what they are about.
+/// Claim ID prefixes and their section titles.
 const SECTIONS: [(&str, &str); 8] = [
     ("A", "Interface, requirements, goals"),
     ("B", "Ring, partitions, placement"),
@@ -52,7 +53,7 @@ const SECTIONS: [(&str, &str); 8] = [
     ("M", "The system as a whole"),
 ];
 
-/// One claim.
+/// One entry of `docs/claims.json`.
 struct Row {
     id: String,
     claim: String,
@@ -77,15 +78,15 @@ fn ledger() -> Vec<Row> {
     .collect()
 }
 
-/// What playing a scenario came to.
+/// The results of running a scenario.
 struct SimulatedRun {
     status: Option<i32>,
     expect: Vec<Json>,
     /// Settings of a sweep.
     settings: Vec<Json>,
-    /// Steps of the script that came out as it says.
+    /// Number of script steps whose expectations held.
     steps: usize,
-    /// Of a counterexample the messages of its first setting as a picture, if there is room for them.
+    /// For a counterexample, the message diagram of its first setting, if it is small enough to draw.
     diagram: Option<Vec<u8>>,
 }
 
@@ -93,7 +94,7 @@ fn program() -> Command {
     Command::new(tested_program())
 }
 
-/// Where the diagram of a scenario lies beside the page.
+/// Returns the file name of a scenario's diagram, which is stored next to the page.
 fn picture(path: &str) -> String {
     let file = path.rsplit('/').next().unwrap_or(path);
     file.replace(".json", ".svg")
@@ -114,9 +115,9 @@ fn simulate(path: &str) -> SimulatedRun {
         command.args(["--seeds", seeds]);
     }
     let run = command.output().expect("the program can be started");
-    let said = String::from_utf8_lossy(&run.stderr);
-    let printed: Json = serde_json::from_slice(&run.stdout).unwrap_or_else(|error| panic!("{path}: {error}: {said}"));
-    let list = |name: &str| printed[name].as_array().cloned().unwrap_or_default();
+    let stderr = String::from_utf8_lossy(&run.stderr);
+    let summary: Json = serde_json::from_slice(&run.stdout).unwrap_or_else(|error| panic!("{path}: {error}: {stderr}"));
+    let list = |name: &str| summary[name].as_array().cloned().unwrap_or_default();
     SimulatedRun {
         status: run.status.code(),
         expect: list("expect"),
@@ -126,7 +127,7 @@ fn simulate(path: &str) -> SimulatedRun {
     }
 }
 
-/// A number for the eye.
+/// Formats a number for display, with fewer decimals for larger values.
 fn shown(value: &Json) -> String {
     match value.as_f64() {
         None => String::new(),
@@ -138,20 +139,20 @@ fn shown(value: &Json) -> String {
     }
 }
 
-/// What a setting of a sweep is: `w=2`. Nothing for a run.
+/// Returns the axis values of a sweep's setting, such as `w=2`, or an empty string for a single run.
 fn described(simulated: &SimulatedRun, number: &Json) -> String {
     let setting = simulated.settings.iter().find(|setting| setting["setting"] == *number);
     let values = setting.and_then(|setting| setting["values"].as_object()).into_iter().flatten();
     values.map(|(axis, value)| format!("{axis}={}", value.as_str().unwrap_or_default())).collect::<Vec<_>>().join(" ")
 }
 
-/// What the expectations that name a claim came to: each text once, with the values of its settings.
+/// Returns one line for each distinct expectation of a claim, with its value in each setting.
 fn numbers(id: &str, simulated: &SimulatedRun) -> Vec<String> {
     const SHOWN: usize = 8;
     let mut texts: Vec<(String, Vec<String>)> = Vec::new();
-    for one in simulated.expect.iter().filter(|one| one["claim"] == id) {
-        let text = one["text"].as_str().unwrap_or_default().to_string();
-        let (value, setting) = (shown(&one["value"]), described(simulated, &one["setting"]));
+    for expectation in simulated.expect.iter().filter(|expectation| expectation["claim"] == id) {
+        let text = expectation["text"].as_str().unwrap_or_default().to_string();
+        let (value, setting) = (shown(&expectation["value"]), described(simulated, &expectation["setting"]));
         let value = if value.is_empty() || setting.is_empty() { value } else { format!("{value} ({setting})") };
         match texts.iter_mut().find(|(known, _)| *known == text) {
             Some((_, values)) => values.push(value),
@@ -196,11 +197,11 @@ fn the_page_of_claims_matches_fresh_runs() {
     for by in rows.iter().flat_map(|row| &row.by).filter(is_scenario) {
         simulated.entry(by).or_insert_with(|| simulate(by));
     }
-    // Some scenarios there show more than a claim asks for.
+    // Also run the scenarios in this folder that no claim cites.
     let folder = std::path::Path::new("scenarios/claims");
     let names = dynamo_sim::report::run_dir::sorted_entries(folder).expect("it is part of the repository");
-    let all: Vec<String> = names.iter().map(|name| format!("scenarios/claims/{name}")).collect();
-    for path in &all {
+    let paths: Vec<String> = names.iter().map(|name| format!("scenarios/claims/{name}")).collect();
+    for path in &paths {
         simulated.entry(path).or_insert_with(|| simulate(path));
     }
     let broken = simulated.iter().filter(|(_, run)| run.status != Some(0));
@@ -223,29 +224,29 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
     let mut page = String::from(PREFACE);
     let count = |verdict: &str| rows.iter().filter(|row| row.verdict == verdict).count();
     let [holds, holds_if, fails] = ["holds", "holds if", "fails"].map(count);
-    let all = rows.len();
-    let _ = write!(page, "\n{all} claims: {holds} hold, {holds_if} hold under a condition, {fails} fail.\n\n");
+    let total = rows.len();
+    let _ = write!(page, "\n{total} claims: {holds} hold, {holds_if} hold under a condition, {fails} fail.\n\n");
     for (letter, title) in SECTIONS {
         let _ = writeln!(page, "- [{letter}: {title}](#{})", anchor(letter, title));
     }
     for (letter, title) in SECTIONS {
-        let own: Vec<&Row> = rows.iter().filter(|row| row.id.starts_with(letter)).collect();
+        let section_rows: Vec<&Row> = rows.iter().filter(|row| row.id.starts_with(letter)).collect();
         let _ = write!(page, "\n## {letter}: {title}\n\n| | claim | where | verdict |\n|---|---|---|---|\n");
-        for row in &own {
+        for row in &section_rows {
             let _ = writeln!(page, "| {} | {} | {} | **{}** |", row.id, row.claim, row.place, row.verdict);
         }
-        for row in own {
+        for row in section_rows {
             let _ = write!(page, "\n### {} {}\n\n{}\n", row.id, row.verdict, row.because);
             if !row.by.is_empty() {
                 page.push('\n');
             }
-            for by in &row.by {
-                let Some(run) = simulated.get(by.as_str()) else {
-                    let (file, test) = by.split_once("::").unwrap_or((by, ""));
+            for evidence in &row.by {
+                let Some(run) = simulated.get(evidence.as_str()) else {
+                    let (file, test) = evidence.split_once("::").unwrap_or((evidence, ""));
                     let _ = writeln!(page, "- test `{test}` in `{file}`");
                     continue;
                 };
-                let _ = writeln!(page, "- `{by}`");
+                let _ = writeln!(page, "- `{evidence}`");
                 if run.steps > 0 {
                     let steps = if run.steps == 1 { "step" } else { "steps" };
                     let _ = writeln!(page, "  - {} {steps} of the script came out as it says", run.steps);
@@ -255,7 +256,7 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
                     let _ = writeln!(page, "  - {number}");
                 }
                 if run.diagram.is_some() {
-                    let _ = writeln!(page, "  - ![its messages]({})", picture(by));
+                    let _ = writeln!(page, "  - ![its messages]({})", picture(evidence));
                 }
             }
         }
@@ -263,7 +264,7 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
     page
 }
 
-/// The anchor of a heading.
+/// Returns the anchor of a section heading.
 fn anchor(letter: &str, title: &str) -> String {
     let heading = format!("{letter} {title}").to_lowercase();
     let kept: String = heading.chars().filter(|c| c.is_alphanumeric() || " -".contains(*c)).collect();

@@ -1,4 +1,4 @@
-//! Results against closed forms, published numbers and real stores.
+//! Validates simulation results against closed forms, published numbers and real stores.
 
 mod claims;
 mod error_rates;

@@ -1,7 +1,6 @@
-//! Latencies of the whole protocol against closed forms: a request that waits for k of n answers takes the
-//! k-th smallest of n delays (David and Nagaraja, "Order Statistics"), and the client hop, the storage and
-//! every other delay are set to nothing. What agrees here is wired right: who counts, who is asked, when the
-//! answer leaves.
+//! Compares end-to-end latencies with closed forms. A request that waits for k of n responses takes the k-th smallest
+//! of n delays (David and Nagaraja, "Order Statistics"). The client hop, storage and all other delays are zero.
+//! Agreement shows that the protocol queries and counts the right replicas, and responds at the right time.
 
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
@@ -11,7 +10,7 @@ use dynamo_sim::workload::OpKind;
 
 use crate::common::config;
 
-/// Latencies in milliseconds of the operations that succeeded, and how many there were in all.
+/// Latencies of the successful operations in milliseconds, and the total number of operations.
 #[derive(Default)]
 struct Latencies {
     ok: Vec<f64>,
@@ -34,7 +33,7 @@ impl Observer for Latencies {
     }
 }
 
-/// Plays `count` operations of one kind through a proxy that holds no data.
+/// Simulates 60 s of operations of one kind through a proxy that holds no data.
 fn simulate(n: u32, k: u32, kind: &str, legs: &str, extra: &str) -> Latencies {
     let text = format!(
         r#"{{
@@ -63,10 +62,10 @@ fn mean_and_error(values: &[f64]) -> (f64, f64) {
     (mean, (variance / m).sqrt())
 }
 
-fn agrees(what: &str, values: &[f64], expected: f64) {
+fn agrees(label: &str, values: &[f64], expected: f64) {
     let (mean, error) = mean_and_error(values);
-    assert!(values.len() > 50_000, "{what}: {} samples", values.len());
-    assert!((mean - expected).abs() <= 4.5 * error, "{what}: mean {mean} ± {error}, the closed form says {expected}");
+    assert!(values.len() > 50_000, "{label}: {} samples", values.len());
+    assert!((mean - expected).abs() <= 4.5 * error, "{label}: mean {mean} ± {error}, the closed form says {expected}");
 }
 
 fn quantile(values: &[f64], q: f64) -> f64 {
@@ -75,7 +74,7 @@ fn quantile(values: &[f64], q: f64) -> f64 {
     sorted[(q * sorted.len() as f64) as usize]
 }
 
-/// Mean of the k-th of n exponential delays of mean 1: the sum of 1/i for i from n−k+1 to n.
+/// Returns the mean of the k-th smallest of n exponential delays of mean 1: the sum of 1/i for i from n−k+1 to n.
 fn kth_of_n(n: u32, k: u32) -> f64 {
     (n - k + 1..=n).map(|i| 1.0 / f64::from(i)).sum()
 }
@@ -95,7 +94,8 @@ fn a_write_takes_the_kth_smallest_of_n_delays() {
 
 #[test]
 fn a_read_takes_the_kth_smallest_of_n_round_trips() {
-    // Request and response of mean 1 each: Erlang-2, whose second of three has mean 1.82407 and P99 4.5448.
+    // Request and response have mean 1 each, so a round trip is Erlang-2. The second of three has mean 1.82407 and P99
+    // 4.5448.
     let legs = r#""read_request": { "exponential": { "mean": "1ms" } }, "read_response": { "exponential": { "mean": "1ms" } }"#;
     let latencies = simulate(3, 2, "get", legs, "");
     agrees("2 of 3 round trips", &latencies.ok, 1.82407);
@@ -105,7 +105,7 @@ fn a_read_takes_the_kth_smallest_of_n_round_trips() {
 
 #[test]
 fn losses_fail_requests_as_often_as_the_binomial_says() {
-    // The client's own two messages are lost too. With s = (1-p)^2 a round trip survives.
+    // The client's own two messages can be lost too. A round trip survives with probability s = (1-p)^2.
     let p: f64 = 0.1;
     let s = (1.0 - p) * (1.0 - p);
     let enough = 3.0 * s * s * (1.0 - s) + s * s * s;

@@ -1,8 +1,8 @@
-//! The whole protocol against the WARS model of probabilistically bounded staleness (Bailis et al., VLDB 2012): under
-//! the model's conditions its latencies and its staleness are the exact ones, for every R and W.
+//! Compares the full protocol with the WARS model of probabilistically bounded staleness (Bailis et al., VLDB 2012).
+//! Under the model's assumptions, simulated latency and staleness must match the exact values for every R and W.
 //!
-//! The short tests run with every `cargo test`. The long one plays a million pairs a setting and compares the page
-//! `results/reference/pbs.md` with what comes out; `scripts/reference.sh` runs it and writes the page anew.
+//! The long test simulates a million write-read pairs per setting and compares the results with
+//! `results/reference/pbs.md`. `scripts/reference.sh` runs it and regenerates the page.
 
 use std::fmt::Write;
 
@@ -20,7 +20,7 @@ use crate::common::assert_golden;
 
 const SCENARIO: &str = "scenarios/pbs-lnkd-disk.json";
 
-/// What the pairs of a setting came to, over all seeds.
+/// The results of a setting's write-read pairs, pooled over all seeds.
 #[derive(Default)]
 struct Simulated {
     freshness: Freshness,
@@ -44,7 +44,7 @@ impl Simulated {
     }
 }
 
-/// Plays the scenario with other delays and quorums, `seconds` of ten thousand pairs each with so many seeds.
+/// Runs the scenario with the given delays and quorums, for `seconds` at 10,000 pairs per second with each of `seeds`.
 fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated {
     let set = |path: &str, value: String| (path.to_string(), value);
     let overrides = [
@@ -72,14 +72,14 @@ fn simulate(delays: &str, r: u32, w: u32, seconds: u32, seeds: u64) -> Simulated
             }
         })
         .collect();
-    let mut all = Simulated::default();
+    let mut pooled = Simulated::default();
     for run in runs {
-        all.freshness.add(&run.freshness);
-        all.read.add(&run.read);
-        all.write.add(&run.write);
-        all.stale += run.stale;
+        pooled.freshness.add(&run.freshness);
+        pooled.read.add(&run.read);
+        pooled.write.add(&run.write);
+        pooled.stale += run.stale;
     }
-    all
+    pooled
 }
 
 fn fit(name: &str) -> String {
@@ -103,23 +103,23 @@ fn number(json: &Json) -> f64 {
     json.as_f64().unwrap_or_else(|| panic!("{json} is no number"))
 }
 
-/// One value beside the exact one, with the standard error of what was simulated.
+/// A simulated value, its standard error and the exact value.
 #[derive(Clone, Copy, Debug)]
 struct Compared {
     exact: f64,
     simulated: f64,
     error: f64,
-    /// How fine the simulated value can be told.
+    /// The precision to which the simulated value can be measured.
     grain: f64,
 }
 
-/// Histograms have three digits, the clock a nanosecond.
+/// Returns the measurement precision at `ms`: histograms have three significant digits, and the clock 1 ns.
 fn grain(ms: f64) -> f64 {
     0.0005 * ms + 1e-6
 }
 
 impl Compared {
-    /// How many standard errors off.
+    /// Returns the deviation from the exact value beyond the resolution, in standard errors.
     fn off(self) -> f64 {
         let beyond = ((self.simulated - self.exact).abs() - self.grain).max(0.0);
         if beyond == 0.0 { 0.0 } else { beyond / self.error }
@@ -130,33 +130,33 @@ fn share(exact: f64, simulated: f64, pairs: f64) -> Compared {
     Compared { exact, simulated, error: (exact * (1.0 - exact) / pairs).sqrt(), grain: 0.0 }
 }
 
-/// P(fresh at 0), t-visibility at 99 % and 99.9 % of an environment of the reference.
+/// Compares P(fresh at 0) and t-visibility at 99 % and 99.9 % with the reference values.
 fn freshness(reference: &Json, simulated: &Simulated) -> [Compared; 3] {
     let pairs = simulated.pairs();
-    let time = |name: &str, chance: f64, place: usize| Compared {
+    let time = |name: &str, chance: f64, index: usize| Compared {
         exact: number(&reference[name]),
         simulated: simulated.visibility(chance),
-        error: number(&reference["se"][place]) / pairs.sqrt(),
+        error: number(&reference["se"][index]) / pairs.sqrt(),
         grain: grain(number(&reference[name])),
     };
     let p0 = number(&reference["p0"]);
     [share(p0, simulated.fresh_at(0.0), pairs), time("t99", 0.99, 1), time("t999", 0.999, 2)]
 }
 
-/// P50, P99 and P99.9 of a latency.
-fn quantiles(reference: &Json, spread: &DurationStats) -> [Compared; 3] {
-    let at = |name: &str, q: f64, place: usize| Compared {
+/// Compares the P50, P99 and P99.9 of a latency with the reference values.
+fn quantiles(reference: &Json, latencies: &DurationStats) -> [Compared; 3] {
+    let compare = |name: &str, q: f64, index: usize| Compared {
         exact: number(&reference[name]),
-        simulated: spread.quantile(q) as f64 / 1e6,
-        error: number(&reference["se"][place]) / (spread.count() as f64).sqrt(),
+        simulated: latencies.quantile(q) as f64 / 1e6,
+        error: number(&reference["se"][index]) / (latencies.count() as f64).sqrt(),
         grain: grain(number(&reference[name])),
     };
-    [at("p50", 0.5, 0), at("p99", 0.99, 1), at("p999", 0.999, 2)]
+    [compare("p50", 0.5, 0), compare("p99", 0.99, 1), compare("p999", 0.999, 2)]
 }
 
-fn assert_near(what: &str, compared: &[Compared]) {
-    for one in compared {
-        assert!(one.off() <= 4.0, "{what}: {one:?} is {:.1} standard errors off", one.off());
+fn assert_near(label: &str, compared: &[Compared]) {
+    for comparison in compared {
+        assert!(comparison.off() <= 4.0, "{label}: {comparison:?} is {:.1} standard errors off", comparison.off());
     }
 }
 
@@ -171,23 +171,23 @@ fn staleness_and_latency_match_the_pbs_model_for_every_published_environment() {
     for (environment, name) in ENVIRONMENTS {
         let exact = &reference["environments"][environment];
         for (r, w) in QUORUMS {
-            let what = format!("{environment} R={r} W={w}");
+            let label = format!("{environment} R={r} W={w}");
             let simulated = simulate(&fit(name), r, w, 1, 2);
-            assert!(simulated.pairs() > 18_000.0, "{what}: {} pairs", simulated.pairs());
+            assert!(simulated.pairs() > 18_000.0, "{label}: {} pairs", simulated.pairs());
             if r + w > 3 {
-                assert_eq!((simulated.stale, simulated.visibility(1.0)), (0, 0.0), "{what}: quorums overlap");
+                assert_eq!((simulated.stale, simulated.visibility(1.0)), (0, 0.0), "{label}: quorums overlap");
             } else {
-                // So few pairs say nothing of a tail like that of 99.9 %: the long test does.
-                assert_near(&what, &freshness(&exact["fresh"][format!("{r},{w}")], &simulated)[..2]);
+                // Too few pairs for the 99.9 % tail, which the long test checks.
+                assert_near(&label, &freshness(&exact["fresh"][format!("{r},{w}")], &simulated)[..2]);
             }
-            assert_near(&format!("{what}, reads"), &quantiles(&exact["read"][r.to_string()], &simulated.read)[..2]);
-            assert_near(&format!("{what}, writes"), &quantiles(&exact["write"][w.to_string()], &simulated.write)[..2]);
+            assert_near(&format!("{label}, reads"), &quantiles(&exact["read"][r.to_string()], &simulated.read)[..2]);
+            assert_near(&format!("{label}, writes"), &quantiles(&exact["write"][w.to_string()], &simulated.write)[..2]);
         }
     }
 }
 
-/// P(fresh at 0) and t-visibility at 99.9 % against the closed form, in which staleness decays with the rate of W times
-/// R.
+/// Compares P(fresh at 0) and t-visibility at 99.9 % with the closed form, in which staleness decays at R times the
+/// rate of the write request delay.
 fn exponentials(quorum: &str, rate: &str, exact: &Json, simulated: &Simulated) -> [Compared; 2] {
     let r = if quorum == "2,1" { 2.0 } else { 1.0 };
     let density = 0.001 * r * rate.parse::<f64>().expect("a rate");
@@ -204,9 +204,9 @@ fn exponential_delays_give_the_closed_forms() {
     for (quorum, r, w) in [("1,1", 1, 1), ("1,2", 1, 2), ("2,1", 2, 1)] {
         for (rate, exact) in reference["exponential"][quorum].as_object().expect("an object by rate") {
             let simulated = simulate(&exponential(rate), r, w, 1, 1);
-            let what = format!("rate {rate}, R,W={quorum}");
-            assert_near(&what, &exponentials(quorum, rate, exact, &simulated));
-            // Every read is judged as its pair's threshold says.
+            let label = format!("rate {rate}, R,W={quorum}");
+            assert_near(&label, &exponentials(quorum, rate, exact, &simulated));
+            // Each read's staleness verdict agrees with its pair's freshness threshold.
             assert_eq!(
                 simulated.stale as f64,
                 simulated.pairs() - (simulated.fresh_at(0.0) * simulated.pairs()).round()
@@ -215,7 +215,7 @@ fn exponential_delays_give_the_closed_forms() {
     }
 }
 
-/// P(fresh at 0) for R,W = 1,1; 1,2; 2,1 of simulators that are wired wrongly, after 5 million trials each.
+/// P(fresh at 0) for R,W = 1,1; 1,2; 2,1 in incorrect simulators, from 5 million trials each.
 const MISWIRED: [(&str, &str, [f64; 3]); 5] = [
     ("LNKD-SSD", "the coordinator is a replica whose own legs cost nothing", [0.3332, 0.9739, 0.7973]),
     ("LNKD-DISK", "the coordinator is a replica whose own legs cost nothing", [0.3333, 0.6956, 0.6759]),
@@ -232,7 +232,7 @@ fn the_tolerance_rejects_a_wrong_value_and_accepts_noise() {
     assert!(right.off() > 1.0 && right.off() < 4.0, "{}", right.off());
 }
 
-/// A number as pages write it: four digits that say something.
+/// Formats a number for the page, with about four significant digits.
 fn shown(value: f64) -> String {
     match value {
         _ if value == 0.0 => "0".into(),
@@ -253,7 +253,7 @@ fn published(json: &Json) -> String {
 const SECONDS: u32 = 10;
 const SEEDS: u64 = 10;
 
-/// The row of a quorum that may be stale.
+/// Formats the table row of a quorum that allows stale reads.
 fn freshness_row(exact: &Json, (r, w): (u32, u32), simulated: &Simulated) -> String {
     let quorum = format!("{r},{w}");
     let [p0, t99, t999] = freshness(&exact["fresh"][&quorum], simulated).map(cells);
@@ -273,14 +273,14 @@ fn one_row_of_the_pbs_reference_page_matches_fresh_runs() {
 fn page() -> String {
     let reference = reference();
     let mut page = String::from(PREFACE);
-    let mut at_once: Vec<(&str, Vec<Compared>)> = Vec::new();
+    let mut fresh_at_zero: Vec<(&str, Vec<Compared>)> = Vec::new();
     for (environment, name) in ENVIRONMENTS {
         let exact = &reference["environments"][environment];
-        let all: Vec<(u32, u32, Simulated)> =
+        let results: Vec<(u32, u32, Simulated)> =
             QUORUMS.iter().map(|&(r, w)| (r, w, simulate(&fit(name), r, w, SECONDS, SEEDS))).collect();
         let _ = write!(page, "\n## {environment}\n{FRESHNESS}");
         let mut zeros = Vec::new();
-        for (r, w, simulated) in &all {
+        for (r, w, simulated) in &results {
             let quorum = format!("{r},{w}");
             if r + w > 3 {
                 assert_eq!((simulated.stale, simulated.visibility(1.0)), (0, 0.0), "{quorum}: quorums overlap");
@@ -293,25 +293,25 @@ fn page() -> String {
             zeros.push(compared[0]);
             page.push_str(&freshness_row(exact, (*r, *w), simulated));
         }
-        at_once.push((environment, zeros));
+        fresh_at_zero.push((environment, zeros));
         let _ = write!(page, "{LATENCY}");
         for (kind, other) in [("read", "write"), ("write", "read")] {
             for waits_for in 1..=3 {
-                let mut spread = DurationStats::default();
+                let mut latencies = DurationStats::default();
                 let mut seen: Vec<String> = Vec::new();
-                for (r, w, simulated) in &all {
+                for (r, w, simulated) in &results {
                     if (kind == "read" && *r == waits_for) || (kind == "write" && *w == waits_for) {
-                        spread.add(if kind == "read" { &simulated.read } else { &simulated.write });
+                        latencies.add(if kind == "read" { &simulated.read } else { &simulated.write });
                         let value = published(&exact["published"][format!("{r},{w}")][format!("{kind}_p999")]);
                         if value != "–" && !seen.contains(&value) {
                             seen.push(value);
                         }
                     }
                 }
-                // Three settings of the other quorum share their draws: the reads of all of them say no more than those
-                // of one.
-                let mut compared = quantiles(&exact[kind][waits_for.to_string()], &spread);
-                compared.iter_mut().for_each(|one| one.error *= 3f64.sqrt());
+                // The three settings of the other quorum share their random samples, so together they carry no more
+                // information than one.
+                let mut compared = quantiles(&exact[kind][waits_for.to_string()], &latencies);
+                compared.iter_mut().for_each(|comparison| comparison.error *= 3f64.sqrt());
                 assert_near(&format!("{environment}, {kind}s that wait for {waits_for}"), &compared);
                 let [p50, p99, p999] = compared.map(cells);
                 let letter = if other == "write" { "R" } else { "W" };
@@ -331,13 +331,13 @@ fn page() -> String {
         }
     }
     page.push_str(SIGNATURES);
-    for (environment, what, wrong) in MISWIRED {
-        let (_, zeros) = at_once.iter().find(|(name, _)| *name == environment).expect("it was simulated");
+    for (environment, mistake, wrong) in MISWIRED {
+        let (_, zeros) = fresh_at_zero.iter().find(|(name, _)| *name == environment).expect("it was simulated");
         let off: Vec<f64> =
             zeros.iter().zip(wrong).map(|(zero, wrong)| (zero.simulated - wrong).abs() / zero.error).collect();
-        assert!(off.iter().any(|off| *off > 6.0), "{environment}: as if {what}");
+        assert!(off.iter().any(|off| *off > 6.0), "{environment}: as if {mistake}");
         let off: Vec<String> = off.iter().map(|off| format!("{off:.0}")).collect();
-        let _ = writeln!(page, "| {environment} | {what} | {} |", off.join(" | "));
+        let _ = writeln!(page, "| {environment} | {mistake} | {} |", off.join(" | "));
     }
     page
 }

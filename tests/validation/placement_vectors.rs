@@ -1,5 +1,5 @@
-//! Placement against published examples and numbers: worked rings, the routing tests of other stores,
-//! Figure 8 of the Dynamo paper, and what is known of random tokens.
+//! Checks replica placement against published examples and numbers: worked examples of rings, the routing tests of
+//! other stores, Figure 8 of the Dynamo paper, and known results for random tokens.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ fn build(config: Config) -> (Layout, Ring) {
     (layout, ring)
 }
 
-/// A ring with tokens in whole degrees; node 0 is A.
+/// Builds a ring with tokens given in whole degrees. Node 0 is A.
 fn degrees(tokens: &[&[u64]], boundary: Boundary) -> (Layout, Ring) {
     let map: BTreeMap<NodeId, Vec<u128>> = tokens
         .iter()
@@ -36,13 +36,13 @@ fn degrees(tokens: &[&[u64]], boundary: Boundary) -> (Layout, Ring) {
     build(Config { boundary, ..config(tokens.len() as u32, RingKind::Tokens(map)) })
 }
 
-/// The first `n` of the list at an angle, as letters.
+/// Returns the first `n` nodes of the preference list at an angle, as letters.
 fn list_at((layout, ring): &(Layout, Ring), degrees: u64, n: usize) -> String {
     let list = ring.list(layout.segment_of(position_from_degrees(degrees, 0)));
     list[..n].iter().map(|node| char::from(b'A' + node.0 as u8)).collect()
 }
 
-/// The first `n` of the list of a segment, as numbers.
+/// Returns the IDs of the first `n` nodes in a segment's preference list.
 fn first(ring: &Ring, segment: u32, n: u32) -> Vec<u32> {
     ring.replicas_of(SegmentId(segment), n).iter().map(|node| node.0).collect()
 }
@@ -68,8 +68,8 @@ fn worked_ring_of_three_servers_gives_the_lists_of_the_clockwise_rule() {
     assert_eq!(list_at(&ring, 145, 3), "CBA");
     assert_eq!(list_at(&ring, 350, 3), "CAB", "350 degrees wraps to the token at 20");
     let shares = shares_primary(&ring.0, &ring.1);
-    for (share, of_360) in shares.iter().zip([140.0, 100.0, 120.0]) {
-        assert!((share - of_360 / 360.0).abs() < 1e-12, "shares are 140, 100 and 120 of 360: {shares:?}");
+    for (share, arc) in shares.iter().zip([140.0, 100.0, 120.0]) {
+        assert!((share - arc / 360.0).abs() < 1e-12, "shares are 140, 100 and 120 of 360: {shares:?}");
     }
 }
 
@@ -81,7 +81,7 @@ fn a_key_that_equals_a_token_belongs_to_it_or_to_the_next_as_configured() {
 
 #[test]
 fn two_tokens_of_one_server_make_one_replica() {
-    // B1, C1, B2, then A: the walk passes over B2.
+    // The token order is B1, C1, B2, A, and the walk skips B2.
     let ring = degrees(&[&[200, 300], &[100, 140], &[120]], Boundary::AtOrAfter);
     assert_eq!(list_at(&ring, 90, 3), "BCA");
 }
@@ -110,7 +110,7 @@ fn voldemort_consistent_routing_holds() {
 
 #[test]
 fn voldemort_zone_routing_with_one_copy_a_zone_holds() {
-    // How many partitions in a row each node has, and the nodes' zones.
+    // The number of consecutive partitions of each node, and the nodes' zones.
     let runs = [3, 3, 2, 3, 3, 2, 3, 3, 4, 3, 2, 1, 1];
     let zones = [0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3];
     let list: Vec<u32> = (0..13).flat_map(|node| std::iter::repeat_n(node, runs[node as usize])).collect();
@@ -121,14 +121,14 @@ fn voldemort_zone_routing_with_one_copy_a_zone_holds() {
             config.nodes[node] = NodeSpec { capacity: 1.0, rack: *zone, region: *zone };
         }
         let ring = build(config).1;
-        // Partitions 0, 11, 22 and 31 are of nodes 0, 4, 8 and 11.
+        // Partitions 0, 11, 22 and 31 belong to nodes 0, 4, 8 and 11.
         assert_eq!(first(&ring, 0, n), [0, 4, 8, 11][..n as usize]);
     }
 }
 
 #[test]
 fn preference_lists_and_fallbacks_match_the_examples_of_riak() {
-    // Riak's partition i ends at i/8 of the circle: ours is one less.
+    // Riak's partition i ends at i/8 of the circle, so our index is one less.
     let (layout, ring) = build(config(4, owners(&[1, 2, 3, 0, 1, 2, 3, 0])));
     assert_eq!(first(&ring, layout.segment_of(u128::MAX).0, 4), [0, 1, 2, 3], "a, b, c; d stands in");
     let devices: Vec<u32> = (0..64).map(|i| (i + 1) % 64 % 6).collect();
@@ -216,7 +216,7 @@ fn shares_of_random_tokens_vary_as_a_dirichlet_distribution() {
     }
 }
 
-/// Ten members and a spare, before and after the spare joins.
+/// Returns the layout and the rings before and after a spare joins ten members.
 fn join_of_an_eleventh(kind: RingKind, seed: u64) -> (Layout, Ring, Ring) {
     let mut config = Config { seed, ..config(11, kind) };
     config.initial_members.pop();
@@ -225,7 +225,7 @@ fn join_of_an_eleventh(kind: RingKind, seed: u64) -> (Layout, Ring, Ring) {
     (layout, ring, joined)
 }
 
-/// The share of all replicas that have a new holder.
+/// Returns the fraction of all replicas that move to a new node.
 fn moved(layout: &Layout, old: &Ring, new: &Ring, n: u32) -> f64 {
     movement(old, new, n).iter().map(|m| m.gainers.len() as f64 * layout.share_of(m.segment)).sum::<f64>()
         / f64::from(n)
@@ -351,7 +351,7 @@ fn equal_partitions_move_no_copies_but_those_of_the_node_that_comes_or_goes() {
                 "seed {seed}: the new node alone gains"
             );
             let share = shares_any(&layout, &new, 3)[10];
-            // Each of three racks has one copy, and the new node is the fourth in its rack.
+            // With three racks, each holds one replica, and the new node is the fourth in its rack.
             let fair = if racks == 3 { 1.0 / 4.0 } else { 3.0 / 11.0 };
             assert!(
                 (share - fair).abs() < 0.02,
@@ -363,7 +363,7 @@ fn equal_partitions_move_no_copies_but_those_of_the_node_that_comes_or_goes() {
                 too_much += u32::from(m.losers[..] != [NodeId(3)] || m.gainers.len() > 1);
             }
         }
-        // The heirs' parts are fixed, so a rare list gains a second copy.
+        // Each successor takes a fixed number of partitions, so occasionally a list gains a second replica.
         assert!(
             too_much * 50 < lists,
             "{racks} racks: {too_much} of {lists} lists change by more than the one copy lost"

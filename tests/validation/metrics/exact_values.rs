@@ -1,6 +1,6 @@
-//! Runs whose values follow from arithmetic, in `tests/data/metrics/`.
+//! Checks metrics against the analytically derived cases in `tests/data/metrics/`.
 //!
-//! A case has the arithmetic (`about`), its changes to `base.json` (`with`, where null removes a field) and its `values`:
+//! A case has a derivation (`about`), a patch to `base.json` (`with`, where null removes a field) and its `values`:
 //! a number, `"0.5 ± 0.1"`, `"≥ 4"`, `"never"`, `"off"`, or `"none"` and `"too few"` for no value.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{json_files, read, read_json, root};
 
-/// Metrics whose exact cases are tests of their own: the start of the path, the file, and the test.
+/// Metrics whose exact cases are separate tests: metric path prefix, file and test name.
 const LINKED: [(&str, &str, &str); 4] = [
     ("levels.", "protocol/policies/levels.rs", "a_retry_gets_a_level_of_its_own_and_a_hedge_does_not"),
     ("<risk>", "commands/nines/known.rs", "estimates_match_the_exact_values"),
@@ -21,7 +21,7 @@ const LINKED: [(&str, &str, &str); 4] = [
     ("bytes.transfer", "validation/metrics/recount.rs", "transfers_send_the_messages_and_bytes_that_are_counted"),
 ];
 
-/// Only a bug of the simulator makes these more than 0.
+/// Metrics that are nonzero only if the simulator has a bug.
 const SIGNS_OF_BUGS: [&str; 2] = ["lost.truncation", "lost.unexplained"];
 
 fn cases() -> Vec<Json> {
@@ -43,8 +43,8 @@ fn patch(file: &mut Json, changes: &Json) {
 }
 
 fn agrees(cell: &Json, expected: &Json) -> bool {
-    let is_near = |key: &str, value: f64, by: Option<f64>| {
-        cell[key].as_f64().is_some_and(|found| (found - value).abs() <= by.unwrap_or(1e-6 + 2e-6 * value))
+    let is_near = |key: &str, value: f64, tolerance: Option<f64>| {
+        cell[key].as_f64().is_some_and(|actual| (actual - value).abs() <= tolerance.unwrap_or(1e-6 + 2e-6 * value))
     };
     match expected.as_str() {
         None => is_near("value", expected.as_f64().unwrap(), None),
@@ -54,12 +54,12 @@ fn agrees(cell: &Json, expected: &Json) -> bool {
         Some("none") => *cell == json!({}) || *cell == json!({ "no_event": true }),
         Some(text) => {
             let (key, text) = text.strip_prefix("≥ ").map_or(("value", text), |rest| ("at_least", rest));
-            is_near(key, number(text).unwrap(), text.split_once(" ± ").map(|(_, by)| by.parse().unwrap()))
+            is_near(key, number(text).unwrap(), text.split_once(" ± ").map(|(_, tolerance)| tolerance.parse().unwrap()))
         }
     }
 }
 
-/// The number in an expected value, without its sign and its tolerance.
+/// Parses the number in an expected value, ignoring `≥` and the tolerance.
 fn number(text: &str) -> Option<f64> {
     text.trim_start_matches(['"', '≥', ' ']).split([' ', '"']).next()?.parse().ok()
 }
@@ -79,10 +79,10 @@ fn wrong_values(case: &Json) -> Vec<String> {
     };
     let name =
         |column: &Json| format!("{} {}", column["of"].as_str().unwrap(), column["narrowed"].as_str().unwrap_or(""));
-    let wrong = values.iter().filter_map(|(asked, expected)| {
+    let wrong = values.iter().filter_map(|(metric, expected)| {
         let cell =
-            &summary["columns"].as_array()?.iter().find(|column| name(column).trim() == asked).unwrap()["cells"][0];
-        (!agrees(cell, expected)).then(|| format!("{asked} is {cell}, not {expected}. {}", case["about"]))
+            &summary["columns"].as_array()?.iter().find(|column| name(column).trim() == metric).unwrap()["cells"][0];
+        (!agrees(cell, expected)).then(|| format!("{metric} is {cell}, not {expected}. {}", case["about"]))
     });
     wrong.collect()
 }
@@ -93,15 +93,16 @@ fn each_exact_case_has_its_values() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Adds the exact values that expectations in the tests of mechanisms have.
+/// Recursively collects the exact metric values expected by a mechanism test scenario.
 fn add_expected(json: &Json, all: &mut Vec<(String, Json)>) {
     let exact = json.get("equals").or(json.get("close_to"));
     all.extend(json["metric"].as_str().zip(exact).map(|(name, value)| (name.into(), value.clone())));
-    let inner = json.as_array().into_iter().flatten().chain(json.as_object().into_iter().flat_map(|all| all.values()));
+    let inner =
+        json.as_array().into_iter().flatten().chain(json.as_object().into_iter().flat_map(|object| object.values()));
     inner.for_each(|inner| add_expected(inner, all));
 }
 
-/// By metric: the different values that cases give it.
+/// Returns the distinct values that the cases expect for each metric.
 fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
     let mut all: Vec<_> = cases().iter().flat_map(|case| case["values"].as_object().unwrap().clone()).collect();
     json_files(root().join("tests/data/mechanisms")).iter().for_each(|path| add_expected(&read_json(path), &mut all));
@@ -113,42 +114,45 @@ fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
     values
 }
 
-/// Whether a path belongs to a row such as `<op>.latency.<stat>` or `fresh_at(T)`.
+/// Returns whether a metric belongs to a table row such as `<op>.latency.<stat>` or `fresh_at(T)`.
 fn is_of_row(metric: &Metric, row: &str) -> bool {
     let parts = |path: &str| path.split(['.', '(', '@', ')']).map(String::from).collect::<Vec<_>>();
     let path = metric.to_string();
-    let (own, wanted) = (parts(&path), parts(row));
-    let is_free = |part: &str| part.starts_with('<') || part == "T" || part == "K";
+    let (actual, pattern) = (parts(&path), parts(row));
+    let is_placeholder = |part: &str| part.starts_with('<') || part == "T" || part == "K";
     let has_own_row = || path != row && Metric::rows().iter().any(|(other, ..)| *other == path);
-    own.len() == wanted.len() && own.iter().zip(&wanted).all(|(own, it)| own == it || is_free(it)) && !has_own_row()
+    actual.len() == pattern.len()
+        && actual.iter().zip(&pattern).all(|(actual, expected)| actual == expected || is_placeholder(expected))
+        && !has_own_row()
 }
 
+/// Each table row needs two distinct exact values, and each separate counter within a row needs a nonzero one.
 #[test]
 fn each_row_of_the_table_has_two_exact_values_and_each_of_its_kinds_has_one_above_zero() {
-    let proved = proved_values();
+    let covered = proved_values();
     let is_linked = |path: &str| LINKED.iter().any(|(start, ..)| path.starts_with(start));
-    let mut lacking = Vec::new();
+    let mut missing = Vec::new();
     for (row, ..) in Metric::rows().into_iter().filter(|(row, ..)| !is_linked(row)) {
-        let values = proved.iter().filter(|(metric, _)| is_of_row(metric, &row)).flat_map(|(_, values)| values);
-        lacking.extend((BTreeSet::from_iter(values).len() < 2).then_some(row));
+        let values = covered.iter().filter(|(metric, _)| is_of_row(metric, &row)).flat_map(|(_, values)| values);
+        missing.extend((BTreeSet::from_iter(values).len() < 2).then_some(row));
     }
-    // These parts of a path choose another count, and not another statistic or kind of operation.
-    let of_its_own = |metric: &Metric| {
+    // In these metrics, the variable path segment selects a separate counter, not a statistic or operation kind.
+    let is_separate_counter = |metric: &Metric| {
         use Metric::*;
         matches!(metric, Lost(_) | Hints(_) | AntiEntropy(_) | Messages(_) | Bytes(_) | SessionViolations(_))
     };
-    for metric in Metric::all().into_iter().filter(of_its_own) {
-        let (path, is_proved) =
-            (metric.to_string(), proved.get(&metric).is_some_and(|all| all.iter().any(|it| it != "0")));
-        lacking.extend((!is_proved && !is_linked(&path) && !SIGNS_OF_BUGS.contains(&&path[..])).then_some(path));
+    for metric in Metric::all().into_iter().filter(is_separate_counter) {
+        let (path, is_covered) =
+            (metric.to_string(), covered.get(&metric).is_some_and(|all| all.iter().any(|value| value != "0")));
+        missing.extend((!is_covered && !is_linked(&path) && !SIGNS_OF_BUGS.contains(&&path[..])).then_some(path));
     }
-    assert!(lacking.is_empty(), "add cases to tests/data/metrics/ for {lacking:?}");
+    assert!(missing.is_empty(), "add cases to tests/data/metrics/ for {missing:?}");
     for (_, file, test) in LINKED {
         assert!(read(root().join("tests").join(file)).contains(&format!("fn {test}(")), "{file} lacks {test}");
     }
 }
 
-/// A histogram that ends somewhere caps only the percentiles, so a distribution needs one of those.
+/// A histogram's upper limit caps only percentiles, so the large case of a distribution must be a percentile.
 #[test]
 fn each_time_and_each_count_of_versions_has_a_large_case() {
     let cases = read_json(root().join("tests/data/metrics/large.json"));
@@ -167,6 +171,6 @@ fn each_time_and_each_count_of_versions_has_a_large_case() {
     let counts_versions =
         |row: &str| row.contains("versions") || ["siblings.<stat>", "siblings.share(K)"].contains(&row);
     let rows = Metric::rows().into_iter().filter(|(row, unit, _)| *unit == Unit::Ms || counts_versions(row));
-    let lacking: Vec<_> = rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))).collect();
-    assert!(lacking.is_empty(), "add cases to tests/data/metrics/large.json for {lacking:?}");
+    let missing: Vec<_> = rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))).collect();
+    assert!(missing.is_empty(), "add cases to tests/data/metrics/large.json for {missing:?}");
 }

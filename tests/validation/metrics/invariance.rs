@@ -1,4 +1,5 @@
-//! Draws scenarios, and edits them in ways that no client or member notices. Only the metrics that declare it may move.
+//! Applies edits that no client or member can observe to random scenarios, and checks that only metrics declared as
+//! sensitive to the edit change.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,7 @@ const EDITS: [(NeutralEdit, &str); 6] = [
 
 fn scenario(dice: &mut Dice) -> Json {
     let nodes = dice.between(4, 7);
-    // Only a step that follows another can fall into `settle`.
+    // Only a step scheduled relative to another can fall into `settle`.
     let mut script = vec![json!({ "name": "start", "at": "0s", "inspect": { "key": "k1" } })];
     for number in 1..=dice.between(0, 3) {
         let (node, other) = (format!("n{number}"), format!("n{nodes}"));
@@ -81,29 +82,29 @@ fn metrics(file: &Json) -> Json {
     folder.json("out/summary.json")["metrics"].clone()
 }
 
-/// Each edit of a drawn scenario with the columns that it moves.
+/// Applies each neutral edit to a random scenario. Returns the edit, metric and a message for each changed column.
 fn moves(draw: u64) -> Vec<(NeutralEdit, Metric, String)> {
     let mut dice = Dice::new(draw);
     let file = scenario(&mut dice);
     let before = metrics(&file);
     let mut short = file.clone();
     short["settle"] = "25s".into();
-    let is_calm = metrics(&short)["divergent_keys.end"] == 0;
+    let has_converged = metrics(&short)["divergent_keys.end"] == 0;
     let mut found = Vec::new();
-    // Spares change the random draws of gossip, which matter only while it has news.
+    // Spares change gossip's random samples, which matters only while there are updates to spread.
     let detector = &file["cluster"]["detector"];
     let has_news = before.get("movement.time_ms").is_some()
         || detector.get("phi").is_some()
         || detector == "local" && before.get("detection.false_share").is_some();
-    let is_unnoticed = |edit: &NeutralEdit| match edit {
-        NeutralEdit::Settle | NeutralEdit::LateFault => is_calm,
+    let is_neutral = |edit: &NeutralEdit| match edit {
+        NeutralEdit::Settle | NeutralEdit::LateFault => has_converged,
         NeutralEdit::Spares => !has_news,
         _ => true,
     };
-    for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_unnoticed) {
+    for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_neutral) {
         let after = metrics(&edited(&file, edit, &mut dice));
         let columns =
-            BTreeSet::from_iter([&before, &after].into_iter().flat_map(|all| all.as_object().unwrap().keys()));
+            BTreeSet::from_iter([&before, &after].into_iter().flat_map(|values| values.as_object().unwrap().keys()));
         for column in columns.into_iter().filter(|column| before.get(column) != after.get(column)) {
             let text = format!("draw {draw}, {edit:?}: {column} goes from {} to {}", before[column], after[column]);
             found.push((edit, Metric::from_column(column).unwrap(), text));
@@ -115,7 +116,7 @@ fn moves(draw: u64) -> Vec<(NeutralEdit, Metric, String)> {
 fn assert_only_declared_moves(draws: u64) -> Vec<(NeutralEdit, Metric, String)> {
     let found: Vec<_> = (1..=draws).into_par_iter().flat_map(moves).collect();
     let wrong: Vec<_> =
-        found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|it| &it.2[..]).collect();
+        found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|change| &change.2[..]).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     found
 }
@@ -137,14 +138,14 @@ fn unnoticed_edits_of_300_scenarios_move_exactly_the_metrics_that_declare_it() {
     let found = assert_only_declared_moves(300);
     let row = |metric: &Metric| std::mem::discriminant(metric);
     for (metric, (edit, _)) in Metric::all().iter().flat_map(|metric| EDITS.map(|edit| (metric, edit))) {
-        let has_moved = found.iter().any(|one| one.0 == edit && row(&one.1) == row(metric));
+        let has_moved = found.iter().any(|change| change.0 == edit && row(&change.1) == row(metric));
         assert!(has_moved || !metric.is_moved_by(edit), "{edit:?} never moves {metric}");
     }
 }
 
-/// The name under which the reference lists a metric.
+/// Returns the name under which the reference lists a metric.
 fn family(metric: Metric) -> String {
-    let path = metric.distribution().map_or(metric.to_string(), |of| of.path());
+    let path = metric.distribution().map_or(metric.to_string(), |distribution| distribution.path());
     match ["anti_entropy.total.", "sync.", "faults."].into_iter().find(|prefix| path.starts_with(prefix)) {
         Some(prefix) => format!("{prefix}*"),
         None => path,
@@ -154,11 +155,11 @@ fn family(metric: Metric) -> String {
 #[test]
 fn the_reference_names_what_each_edit_moves() {
     let page = read(root().join("docs/reference/metrics.md"));
-    for (edit, words) in EDITS {
-        let line = page.lines().find(|line| line.starts_with(&format!("| {words} |"))).expect(words);
-        let named =
+    for (edit, label) in EDITS {
+        let line = page.lines().find(|line| line.starts_with(&format!("| {label} |"))).expect(label);
+        let listed =
             BTreeSet::from_iter(line.split('|').nth(2).unwrap().split('`').skip(1).step_by(2).map(String::from));
         let moved = Metric::all().into_iter().filter(|metric| metric.is_moved_by(edit));
-        assert_eq!(named, moved.map(family).collect(), "{words}");
+        assert_eq!(listed, moved.map(family).collect(), "{label}");
     }
 }

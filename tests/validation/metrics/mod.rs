@@ -1,5 +1,5 @@
-//! Walks the table of metrics: each row has exact cases, agrees in parts and wholes, and stays as it is under edits
-//! that nobody notices.
+//! Tests every metric in the metrics table: it has exact cases, its slices are consistent with the whole run, and
+//! neutral scenario edits leave it unchanged.
 
 mod exact_values;
 mod invariance;

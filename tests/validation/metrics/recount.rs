@@ -1,4 +1,4 @@
-//! Counts metrics again from what a run shows its observers, with code that the recorder and the judge do not share.
+//! Recomputes metrics from a run's observations, independently of the recorder and the checker.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use dynamo_sim::workload::OpKind;
 
 use crate::common::{Folder, config, folder, read, root};
 
-/// The metrics of the run of a scenario, after an observer has watched the same run.
+/// Runs a scenario with `observer`, then repeats the run on the command line and returns its metrics.
 fn metrics(text: &str, seed: u64, observer: &mut dyn Observer) -> serde_json::Value {
     dynamo_sim::cluster::run(&config(text, &[], seed), &mut [observer]);
     let folder: Folder = folder(&[("s.json", text)]);
@@ -20,7 +20,7 @@ fn metrics(text: &str, seed: u64, observer: &mut dyn Observer) -> serde_json::Va
     folder.json("out/summary.json")["metrics"].clone()
 }
 
-/// The messages of transfers, and their bytes.
+/// Counts transfer messages and their bytes.
 struct Transfers([u64; 2]);
 
 impl Observer for Transfers {
@@ -53,18 +53,18 @@ fn transfers_send_the_messages_and_bytes_that_are_counted() {
 #[derive(Default)]
 struct Write {
     key: Option<KeyId>,
-    /// Its place among the writes, in the order in which they began.
+    /// Position of this write in start order.
     place: usize,
-    /// For the write of an update: what it had read.
+    /// For the write of an update: the write that it read, if any.
     read: Option<Option<OpId>>,
-    /// How many writes had begun when it was acknowledged or first read.
+    /// Number of writes that had started when this one was acknowledged or first read.
     settled: Option<usize>,
     is_acked: bool,
     was_gone: bool,
 }
 
-/// Follows the reference word for word, under last write wins and without deletes: which acknowledged writes did no node
-/// hold when another write began?
+/// Counts acknowledged writes that no node held when another write started. Follows the definition in the reference
+/// literally, for last write wins without deletes.
 #[derive(Default)]
 struct Masking {
     writes: BTreeMap<OpId, Write>,
@@ -73,11 +73,11 @@ struct Masking {
 
 impl Masking {
     fn stands_for(&self, version: OpId, op: OpId) -> bool {
-        let Some(own) = self.writes.get(&version) else { return false };
+        let Some(write) = self.writes.get(&version) else { return false };
         version == op
-            || match own.read {
+            || match write.read {
                 Some(read) => read.is_some_and(|read| self.stands_for(read, op)),
-                None => own.settled.is_none_or(|begun| self.writes[&op].place < begun),
+                None => write.settled.is_none_or(|started| self.writes[&op].place < started),
             }
     }
 
@@ -96,14 +96,17 @@ impl Observer for Masking {
     }
 
     fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
-        let begun = self.writes.len();
+        let started = self.writes.len();
         match *observation {
             Observation::Started { op, kind: OpKind::Put, key, part, .. } => {
-                let acked = self.writes.iter().filter(|(_, own)| own.key == Some(key) && own.is_acked && !own.was_gone);
+                let acked =
+                    self.writes.iter().filter(|(_, write)| write.key == Some(key) && write.is_acked && !write.was_gone);
                 let gone: Vec<_> = acked.map(|(op, _)| *op).filter(|op| !self.is_held(*op)).collect();
                 gone.iter().for_each(|op| self.writes.get_mut(op).unwrap().was_gone = true);
-                self.writes
-                    .insert(op, Write { key: Some(key), place: begun, read: part.then_some(None), ..Write::default() });
+                self.writes.insert(
+                    op,
+                    Write { key: Some(key), place: started, read: part.then_some(None), ..Write::default() },
+                );
             }
             Observation::Node { note: NodeEvent::Coordinated { op, context, .. }, .. } => {
                 let read = &mut self.writes.get_mut(op).unwrap().read;
@@ -117,13 +120,14 @@ impl Observer for Masking {
                 nodes,
                 ..
             } => {
-                let all = nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
-                self.held.insert(*key, all.map(|version| operation_of(version.write())).collect());
+                let versions =
+                    nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
+                self.held.insert(*key, versions.map(|version| operation_of(version.write())).collect());
             }
             Observation::Finished(finished) if finished.kind != OpKind::Update => {
                 for version in finished.read.iter().chain(finished.written) {
                     let Some(write) = self.writes.get_mut(&operation_of(version.write())) else { continue };
-                    write.settled.get_or_insert(begun);
+                    write.settled.get_or_insert(started);
                     write.is_acked |= finished.written.is_some();
                 }
             }

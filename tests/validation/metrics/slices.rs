@@ -1,4 +1,5 @@
-//! Draws scenarios with several groups, and compares each metric in a part of the run with the same in the whole.
+//! Checks on random scenarios that each metric of a slice (window, client group, operation kind or step) is consistent
+//! with its value for the whole run.
 
 use dynamo_sim::check::judge::{Judge, Wants};
 use dynamo_sim::cluster::config::RunConfig;
@@ -55,32 +56,32 @@ fn measure(config: &RunConfig) -> Measured {
     recorder.finish(config, &end, Some(judge.finish().1))
 }
 
-fn is_near(one: f64, other: f64) -> bool {
-    one == other || (one - other).abs() <= 1e-9 * other.abs()
+fn is_near(a: f64, b: f64) -> bool {
+    a == b || (a - b).abs() <= 1e-9 * b.abs()
 }
 
-/// Without a window these cover the whole run, as the reference says: with its warm-up, or until the end of `settle`.
-/// A suspicion counts where it ends, which may be in `settle`.
+/// Returns whether the metric, without a window, covers the whole run including warm-up or `settle`, as documented in
+/// the reference. A suspicion is counted when it ends, which may be during `settle`.
 fn outlasts_the_window_all(metric: &Metric) -> bool {
     let is_extreme_or_last = matches!(metric.kind(), Kind::Level(LevelStat::Max | LevelStat::Min | LevelStat::End));
     metric.has_windows_on_request()
         && (is_extreme_or_last || matches!(metric, Metric::DetectionLatency(_) | Metric::DetectionMistake(_)))
 }
 
-/// Whether the value of all clients fits those of the groups that have one.
+/// Returns whether the value for all clients is consistent with the values of the groups that have one.
 fn fits_the_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool {
     let [low, high] = [f64::min, f64::max].map(|end| parts.iter().copied().reduce(end).unwrap());
     match metric {
         Metric::Rate(_) => is_near(whole, parts.iter().sum()),
-        // A group is active until its own last answer.
+        // A group is active until its own last response.
         Metric::Throughput(_) | Metric::Goodput(_) => (whole - parts.iter().sum::<f64>()).abs() <= 0.02 * whole,
         _ if metric.kind() == Kind::Count => whole == parts.iter().sum::<f64>(),
-        // Each estimate takes the thousand reads that are nearest to its time, so these are not the same reads.
+        // Each estimate uses the thousand reads nearest to its time, so the groups and the whole use different reads.
         Metric::FreshAt(after) if after.0.0 > 0 => true,
         Metric::Visibility(_) => true,
-        // Each group has a weight, so none may hide another.
+        // Every group has some weight, so the overall fraction lies strictly between the extremes.
         _ if metric.kind() == Kind::Share && !is_near(low, high) => low < whole && whole < high,
-        // Percentiles have three digits.
+        // Percentiles have three significant digits.
         _ => low * 0.998 - 1e-12 <= whole && whole <= high * 1.002 + 1e-12,
     }
 }
@@ -90,41 +91,43 @@ fn broken_relations(draw: u64) -> Vec<String> {
     let config = config(&file.to_string(), &[], draw);
     let measured = measure(&config);
     let window = |name: &str| config.windows.iter().position(|window| window.name == name).unwrap() as u32;
-    let of = |metric: &Metric, scope: Scope| measured.value(metric, &scope);
-    let in_all = |metric: &Metric| of(metric, Scope::default());
-    let only = [MetricOp::Get, MetricOp::Put, MetricOp::Update]
+    let value_in = |metric: &Metric, scope: Scope| measured.value(metric, &scope);
+    let overall = |metric: &Metric| value_in(metric, Scope::default());
+    let only_op = [MetricOp::Get, MetricOp::Put, MetricOp::Update]
         .into_iter()
-        .find(|op| in_all(&Metric::Count(*op)) == in_all(&Metric::Count(MetricOp::Ops)))
+        .find(|op| overall(&Metric::Count(*op)) == overall(&Metric::Count(MetricOp::Ops)))
         // An update also counts as a get and a put.
         .map(|op| if file["clients"][0]["mix"] == json!({ "update": 1 }) { MetricOp::Update } else { op })
         .filter(|_| (1..3).all(|group| file["clients"][group]["mix"] == file["clients"][0]["mix"]));
     let in_settle = Scope { window: window("settle"), ..Scope::default() };
-    let has_late_writes = of(&Metric::CopiesAtAck(Stat::Mean), in_settle).number().is_some();
+    let has_late_writes = value_in(&Metric::CopiesAtAck(Stat::Mean), in_settle).number().is_some();
     let mut wrong = Vec::new();
     for metric in Metric::all() {
-        let whole = in_all(&metric);
-        let mut check = |holds: bool, what: String| {
-            wrong.extend((!holds).then(|| format!("draw {draw}: {metric} is {whole:?}, and {what}")));
+        let whole = overall(&metric);
+        let mut check = |holds: bool, detail: String| {
+            wrong.extend((!holds).then(|| format!("draw {draw}: {metric} is {whole:?}, and {detail}")));
         };
         let counts_late_writes = has_late_writes && matches!(metric, Metric::CopiesAtAck(_) | Metric::Vulnerability(_));
         if metric.has_windows() && !outlasts_the_window_all(&metric) && !counts_late_writes {
-            let same = of(&metric, Scope { window: window("same"), ..Scope::default() });
-            let are_near = whole.number().zip(same.number()).is_some_and(|(one, other)| is_near(one, other));
+            let same = value_in(&metric, Scope { window: window("same"), ..Scope::default() });
+            let are_near = whole.number().zip(same.number()).is_some_and(|(a, b)| is_near(a, b));
             check(same == whole || are_near, format!("{same:?} in a window with the same ends"));
         }
         if let (true, MetricValue::Number(whole)) = (metric.has_groups(), whole) {
-            let parts = [0, 1, 2].map(|group| of(&metric, Scope { client: Some(GroupId(group)), ..Scope::default() }));
+            let parts =
+                [0, 1, 2].map(|group| value_in(&metric, Scope { client: Some(GroupId(group)), ..Scope::default() }));
             let numbers: Vec<_> = parts.iter().filter_map(|part| part.number()).collect();
-            let are_known = !parts.iter().any(|it| matches!(it, MetricValue::TooFewSamples | MetricValue::AtLeast(_)));
+            let are_known =
+                !parts.iter().any(|value| matches!(value, MetricValue::TooFewSamples | MetricValue::AtLeast(_)));
             check(!are_known || fits_the_groups(&metric, whole, &numbers), format!("{parts:?} in the groups"));
         }
-        if let Some((op, rest)) = only.zip(metric.to_string().strip_prefix("ops.")) {
-            let own = in_all(&Metric::from_path(&format!("{}.{rest}", op.word())).unwrap());
-            check(own == whole, format!("{own:?} of its only kind, {op:?}"));
+        if let Some((op, rest)) = only_op.zip(metric.to_string().strip_prefix("ops.")) {
+            let sliced = overall(&Metric::from_path(&format!("{}.{rest}", op.word())).unwrap());
+            check(sliced == whole, format!("{sliced:?} of its only kind, {op:?}"));
         }
         if metric.narrowing() == Narrowing::Step {
-            let own = of(&metric, Scope { step: Some(0), ..Scope::default() });
-            check(own.number() <= whole.number(), format!("{own:?} of its only step"));
+            let sliced = value_in(&metric, Scope { step: Some(0), ..Scope::default() });
+            check(sliced.number() <= whole.number(), format!("{sliced:?} of its only step"));
         }
     }
     wrong

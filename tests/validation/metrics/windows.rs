@@ -1,4 +1,5 @@
-//! The window `before` has the numbers of its span in a run without the fault, and `during` the operations that met it.
+//! Tests the automatic fault windows: `before` matches the same time span of a fault-free run, and `during` contains
+//! the operations that overlapped the fault.
 
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
@@ -35,29 +36,32 @@ fn scenario(dice: &mut Dice) -> Json {
     })
 }
 
-/// Returns by how many seconds `before` ended before the fault, if it holds no operation that was open then.
+/// Checks `before` against the same span of a fault-free run, and returns the seconds from its end to the fault.
+/// Returns 0 without comparing if `before` contains an operation that was in flight at the fault.
 fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
     let mut file = scenario(&mut Dice::new(draw));
-    let with = summary(&file);
-    let (before, number) = (&with["windows"]["before"], |all: &Json, name: &str| all[name].as_f64().unwrap_or(0.0));
-    let phases = ["before", "during", "after"].map(|window| number(&with["windows"][window], "ops.count"));
-    assert!(phases.iter().sum::<f64>() <= number(&with["metrics"], "ops.count"), "draw {draw}");
-    // The rate is rounded, and the operation that was due at the very end belongs to `during`.
+    let faulty = summary(&file);
+    let (before, number) =
+        (&faulty["windows"]["before"], |metrics: &Json, name: &str| metrics[name].as_f64().unwrap_or(0.0));
+    let phases = ["before", "during", "after"].map(|window| number(&faulty["windows"][window], "ops.count"));
+    assert!(phases.iter().sum::<f64>() <= number(&faulty["metrics"], "ops.count"), "draw {draw}");
+    // The rate is rounded, and an operation due exactly at the end belongs to `during`.
     let rate = number(before, "ops.rate_per_s");
     let end = 0.2 + number(before, "ops.count") / (rate + 1e-6) - 2e-9;
-    let fault = with["faults"][0]["from_ms"].as_f64().unwrap();
-    // An operation that was failing anyway stays, although the fault may change how it ends.
+    let fault = faulty["faults"][0]["from_ms"].as_f64().unwrap();
+    // An operation that was failing anyway stays in `before`, although the fault may change its outcome.
     if operations(&file).iter().any(|op| op.0 < end * 1e3 && op.1 >= fault) {
         return 0.0;
     }
     file["script"] = json!([]);
     file["windows"] = json!({ "span": { "from": "200ms", "to": format!("{:.0}ns", end * 1e9) } });
-    let without = summary(&file);
-    let of_clients = ["count", "success", "latency", "failures", "stale.", "siblings.mean", "tries"];
-    let columns = before.as_object().unwrap().keys().filter(|name| of_clients.iter().any(|part| name.contains(part)));
+    let fault_free = summary(&file);
+    let client_metrics = ["count", "success", "latency", "failures", "stale.", "siblings.mean", "tries"];
+    let columns =
+        before.as_object().unwrap().keys().filter(|name| client_metrics.iter().any(|part| name.contains(part)));
     assert!(columns.clone().count() > 20, "{before}");
     for column in columns {
-        assert_eq!(before[column], without["windows"]["span"][column], "draw {draw}: {column}");
+        assert_eq!(before[column], fault_free["windows"]["span"][column], "draw {draw}: {column}");
     }
     fault / 1e3 - end
 }
@@ -65,8 +69,8 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
 #[test]
 #[ignore = "slow: a search"]
 fn before_equals_its_span_in_the_run_without_the_fault() {
-    let given_up = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
-    assert!(given_up.iter().any(|seconds| *seconds > 0.05), "{given_up:?}");
+    let gaps = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
+    assert!(gaps.iter().any(|seconds| *seconds > 0.05), "{gaps:?}");
 }
 
 #[test]
@@ -75,27 +79,27 @@ fn before_equals_its_span_in_many_drawn_scenarios() {
     (1..=search_size(24, 200)).into_par_iter().for_each(|draw| _ = compare_with_the_run_without_the_fault(draw));
 }
 
-/// A read takes 2 ms and a write 302 ms. The write of 800 ms is open at the fault, and the read of 900 ms lies between the
-/// two windows.
+/// A read takes 2 ms and a write 302 ms. The write at 800 ms is in flight at the fault, and the read at 900 ms falls
+/// between the two windows.
 #[test]
 fn before_ends_where_the_first_open_operation_began() {
     let get = |at: &str| json!({ "at": at, "client": "a", "get": { "key": "k" } });
-    let all = summary(&json!({
+    let results = summary(&json!({
         "version": 2, "duration": "2s", "cluster": { "nodes": 3, "storage": { "write": "300ms", "workers": 8 },
             "coordination": { "timeout": "1s", "peer_timeout": "900ms" } },
         "script": [{ "at": "100ms", "client": "b", "put": { "key": "i", "value": "v" } }, get("700ms"), { "at": "800ms", "client": "b", "put": { "key": "j", "value": "v" } }, get("900ms"),
             { "name": "down", "at": "1s", "for": "500ms", "pause": "n1" }, get("1200ms")],
         "windows": { "own": { "from": "0s", "to": "1s" } }
     }));
-    let counts = ["before", "during", "down", "own"].map(|window| all["windows"][window]["ops.count"].as_u64());
+    let counts = ["before", "during", "down", "own"].map(|window| results["windows"][window]["ops.count"].as_u64());
     assert_eq!(counts, [2, 2, 1, 4].map(Some), "windows that have a name stay as they are");
-    let before = &all["windows"]["before"];
+    let before = &results["windows"]["before"];
     assert_eq!(before["ops.rate_per_s"].as_f64(), Some(2.0 / 0.8));
     assert_eq!(before["ops.throughput_per_s"].as_f64(), Some(3.0), "answers count when they come");
-    assert_eq!(all["windows"]["during"]["ops.rate_per_s"].as_f64(), Some(1.0 / 0.5), "one has arrived in it");
+    assert_eq!(results["windows"]["during"]["ops.rate_per_s"].as_f64(), Some(1.0 / 0.5), "one has arrived in it");
 }
 
-/// The operations of a trace: when each arrived and ended, and whether it succeeded.
+/// Returns each traced operation's arrival time, end time (both in ms) and whether it succeeded.
 fn operations(file: &Json) -> Vec<(f64, f64, bool)> {
     let folder = folder(&[("s.json", &file.to_string())]);
     folder.write("t.csv", folder.command("trace s.json --format csv").output().unwrap().stdout);
@@ -107,7 +111,7 @@ fn operations(file: &Json) -> Vec<(f64, f64, bool)> {
     .collect()
 }
 
-/// Messages are lost all the time, and the fault comes after several timeouts.
+/// Messages are lost throughout the run, and the fault starts after several timeouts.
 #[test]
 #[ignore = "slow"]
 fn both_windows_have_the_operations_that_the_rule_gives_them() {
@@ -118,19 +122,21 @@ fn both_windows_have_the_operations_that_the_rule_gives_them() {
             "network": { "loss": 0.01, "within_region": { "exponential": { "mean": "3ms" } } },
             "clients": [{ "count": 10, "rate": "1000/s", "keys": 50, "timeout": "300ms", "mix": { "get": 3, "put": 1 } }],
             "script": [{ "at": "1s", "for": "300ms", "crash": "n2" }] });
-        let (all, windows) = (operations(&file), summary(&file)["windows"].clone());
-        let slowest = all.iter().filter(|op| op.2 && op.1 < 1e3).map(|op| op.1 - op.0).fold(0.0, f64::max);
-        let open = all.iter().filter(|op| op.0 < 1e3 && op.1 >= 1e3);
+        let (ops, windows) = (operations(&file), summary(&file)["windows"].clone());
+        let slowest = ops.iter().filter(|op| op.2 && op.1 < 1e3).map(|op| op.1 - op.0).fold(0.0, f64::max);
+        let open = ops.iter().filter(|op| op.0 < 1e3 && op.1 >= 1e3);
         let end = open.clone().map(|op| op.0).filter(|at| 1e3 - at <= slowest).fold(1e3, f64::min);
         stayed += open.filter(|op| op.0 < end).count();
-        let of = |is_in: &dyn Fn(&(f64, f64, bool)) -> bool| {
-            [all.iter().filter(|op| is_in(op)).count(), all.iter().filter(|op| is_in(op) && op.2).count()]
+        let count_ops = |is_in: &dyn Fn(&(f64, f64, bool)) -> bool| {
+            [ops.iter().filter(|op| is_in(op)).count(), ops.iter().filter(|op| is_in(op) && op.2).count()]
         };
-        let wanted =
-            [("before", of(&|op| op.0 < end)), ("during", of(&|op| (end..1_300.0).contains(&op.0) && op.1 >= 1e3))];
-        for (window, counts) in wanted {
+        let expected = [
+            ("before", count_ops(&|op| op.0 < end)),
+            ("during", count_ops(&|op| (end..1_300.0).contains(&op.0) && op.1 >= 1e3)),
+        ];
+        for (window, counts) in expected {
             let [count, success] = ["ops.count", "ops.success"].map(|name| windows[window][name].as_f64().unwrap());
-            assert_eq!([count, (count * success).round()].map(|it| it as usize), counts, "seed {seed}, {window}");
+            assert_eq!([count, (count * success).round()].map(|value| value as usize), counts, "seed {seed}, {window}");
         }
     }
     assert!(stayed > 8, "{stayed}");

@@ -1,4 +1,4 @@
-//! What the stores wait for, and what they do not: new connections, replacements, drains, handoffs and failed writes.
+//! Tests when the stores wait and when they do not: reconnects, replacements, drains, handoffs and failed writes.
 
 use super::*;
 use crate::common::{Invocation, digest_of, read_json, run_text};
@@ -7,7 +7,7 @@ fn run(scenario: Json, steps: &[Json]) -> Invocation {
     run_text(&with(with(scenario, "cluster.cpu", "0s"), "script", steps).to_string(), &[])
 }
 
-/// An operation that must end so, after so many milliseconds.
+/// Schedules an operation at `at` and expects it to end with `outcome` after `ms` milliseconds.
 fn ends(step: Json, at: &str, outcome: &str, ms: u64) -> Json {
     let expected = json!({ "outcome": outcome, "latency": format!("{ms}ms") });
     with(with(with(step, "at", at), "client", format!("c{at}")), "expect", expected)
@@ -15,12 +15,12 @@ fn ends(step: Json, at: &str, outcome: &str, ms: u64) -> Json {
 
 #[test]
 fn requests_from_the_end_of_a_long_cut_succeed_with_the_new_connection() {
-    // A and C hear of each other through B, and give their connection up after 30 s.
+    // A and C hear of each other through B, and abandon their connection after 30 s.
     let cut = json!({ "at": "1s", "for": "60s", "cut": { "between": ["A", "C"] } });
     let passes = |last: Json| _ = run(one_region(), &[cut.clone(), put("A", 2), last]).must_pass();
     passes(ends(put("A", 3), "60s", "ok", 1_502));
     passes(ends(put("A", 3), "59s", "timeout", 2_000));
-    // A read has time for three tries. It then finds C stale: a second round and a repair.
+    // A read has time for three attempts. It then finds C stale, which adds a second round and a repair.
     passes(ends(get("A", 3), "57s", "ok", 4_506));
 }
 
@@ -37,7 +37,7 @@ fn replaced(store: &str) -> Invocation {
 #[test]
 fn cassandra_gives_the_hints_for_a_replaced_node_to_nobody() {
     let hints =
-        |store| ["created", "delivered", "expired"].map(|what| replaced(store).metric(&format!("hints.{what}")));
+        |store| ["created", "delivered", "expired"].map(|counter| replaced(store).metric(&format!("hints.{counter}")));
     assert_eq!([hints("cassandra-4.1"), hints("scylladb-6")], [[1.0, 0.0, 1.0], [1.0, 1.0, 0.0]]);
 }
 
@@ -65,7 +65,7 @@ fn a_drained_cassandra_5_finishes_its_requests_and_refuses_new_ones() {
     let stop = || with(down(&["X"]), "at", "1010ms");
     let write = |outcome, ms| ends(put("X", 3), "1s", outcome, ms);
     run(slow("cassandra-4.1"), &[write("timeout", 10), stop()]).must_pass();
-    // It looks again every 100 ms.
+    // The draining node polls every 100 ms.
     let refused = ends(get("X", 1), "1300ms", "no_coordinator", 0);
     run(slow("cassandra-5.0"), &[write("ok", 252), stop(), refused]).must_pass();
     let impatient = with(slow("cassandra-5.0"), "cluster.membership.drain_timeout", "150ms");

@@ -1,10 +1,10 @@
-//! Behaviour measured on a running Cassandra, checked against values calculated by hand. `scripts/cassandra/` compares
-//! with the measurements.
+//! Checks behaviour observed on a real Cassandra cluster against analytically derived values. `scripts/cassandra/`
+//! compares the simulator with the measurements themselves.
 
 use dynamo_sim::Scenario;
 use serde_json::{Value as Json, json};
 
-/// So many nodes with three copies, or one on each, and 50 writes a second at ONE.
+/// Returns a scenario with `nodes` nodes, up to three replicas, and 50 writes per second at ONE.
 fn cluster(nodes: u32, duration: &str, script: Json) -> Json {
     json!({ "version": 1, "store": "cassandra-4.1", "warmup": "0s", "duration": duration, "settle": "5s",
         "cluster": { "nodes": nodes, "replication": { "n": nodes.min(3), "r": "one", "w": "one" } },
@@ -13,7 +13,7 @@ fn cluster(nodes: u32, duration: &str, script: Json) -> Json {
         "script": script })
 }
 
-/// The mean of a metric over some seeds.
+/// Returns the mean of a metric over seeds 1 to `seeds`.
 fn mean(scenario: &Json, metric: &str, seeds: u64) -> f64 {
     let scenario = Scenario::from_text(&scenario.to_string()).expect("it is a scenario");
     let value = |seed| scenario.clone().seed(seed).run().expect("it runs").metric(metric).expect("it is measured");
@@ -21,24 +21,24 @@ fn mean(scenario: &Json, metric: &str, seeds: u64) -> f64 {
 }
 
 #[track_caller]
-fn assert_near(what: &str, found: f64, wanted: f64, tolerance: f64) {
-    assert!((found / wanted - 1.0).abs() <= tolerance, "{what}: {found} is not within {tolerance} of {wanted}");
+fn assert_near(label: &str, actual: f64, expected: f64, tolerance: f64) {
+    assert!((actual / expected - 1.0).abs() <= tolerance, "{label}: {actual} is not within {tolerance} of {expected}");
 }
 
 fn failed(scenario: &Json) -> f64 {
     mean(scenario, "ops.count", 2) * (1.0 - mean(scenario, "ops.success", 2))
 }
 
-/// Of two replicas a driver takes either, so 25 requests a second time out until it gives the node up.
+/// A driver picks either of the two replicas, so 25 requests per second time out until it abandons the node.
 #[test]
 #[ignore = "slow"]
 fn each_driver_gives_up_on_a_paused_node_after_its_own_delay() {
     let mut scenario = cluster(2, "90s", json!([{ "at": "1s", "pause": { "nodes": "n1" } }]));
-    for (driver, wanted) in
+    for (driver, expected) in
         [("ideal", 25.0 * 2.0), ("java-4", 257.0 + 25.0 * 2.0), ("java-3", 25.0 * 32.0), ("python", 25.0 * 75.0)]
     {
         scenario["clients"][0]["failures_known"] = json!({ "by_effects": { "driver": driver } });
-        assert_near(driver, failed(&scenario), wanted, if driver == "ideal" { 0.3 } else { 0.08 });
+        assert_near(driver, failed(&scenario), expected, if driver == "ideal" { 0.3 } else { 0.08 });
     }
     // Ten abandoned requests a second never reach the limit of 256 within 35 s.
     scenario["clients"][0]["failures_known"] = json!("by_effects");
@@ -54,11 +54,11 @@ fn the_java_driver_avoids_the_silent_one_of_three_replicas() {
 
 #[test]
 fn a_machine_without_power_is_as_silent_as_a_pause_and_a_killed_process_is_not() {
-    let with = |silent: bool| {
+    let crash = |silent: bool| {
         cluster(2, "30s", json!([{ "at": "1s", "for": "20s", "crash": { "nodes": "n1", "silent": silent } }]))
     };
-    assert_near("without power", failed(&with(true)), 257.0 + 25.0 * 2.0, 0.08);
-    assert!(failed(&with(false)) < 1.0);
+    assert_near("without power", failed(&crash(true)), 257.0 + 25.0 * 2.0, 0.08);
+    assert!(failed(&crash(false)) < 1.0);
 }
 
 #[test]
@@ -69,8 +69,9 @@ fn the_only_node_serves_no_client_for_10_s_after_its_restart() {
     assert_eq!(Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap().status(), dynamo_sim::Status::Passed);
 }
 
-/// A holder scans s = 0 to 10 s after the return. If it has flushed a hint by then, which has the chance (1 + s)/10, all go at the
-/// next scan, and otherwise at the one after. The later of two holders takes 21.3 s on average, and without the buffer 16.7 s.
+/// A hint holder scans s = 0 to 10 s after the return. If it has flushed a hint by then, with probability (1 + s)/10,
+/// all hints are sent at the next scan, and otherwise at the one after. The later of two holders takes 21.3 s on
+/// average, or 16.7 s without the buffer.
 #[test]
 #[ignore = "slow"]
 fn hint_delivery_after_a_restart_waits_for_a_hint_flush_and_up_to_two_scans() {
@@ -82,8 +83,8 @@ fn hint_delivery_after_a_restart_waits_for_a_hint_flush_and_up_to_two_scans() {
     assert_near("without", mean(&scenario, "recovered.after", 30), 16_700.0, 0.1);
 }
 
-/// A kill is noticed after 18 s, so scans have closed files before. With them all hints go at the first scan after the return:
-/// the later of two holders scans after 6.7 s on average.
+/// A kill is detected after 18 s, so earlier scans have already closed hint files. All hints are therefore sent at the
+/// first scan after the return, which for the later of two holders comes after 6.7 s on average.
 #[test]
 fn after_a_kill_hints_go_at_the_first_scan() {
     let mut scenario = cluster(3, "1s", json!([{ "at": "1s", "for": "40s", "crash": { "nodes": "n1" } }]));
@@ -94,8 +95,8 @@ fn after_a_kill_hints_go_at_the_first_scan() {
     assert_near("recovery", mean(&scenario, "recovered.after", 30), 7_200.0, 0.2);
 }
 
-/// C has the ranges of the lists ABC, BCD and CDA, a quarter of 40 MB each. Their first live owners are A, B and D, which send
-/// 1 MB/s side by side, after the sleep of 60 s and the ring delay of 30 s.
+/// C holds the ranges of the lists ABC, BCD and CDA, each a quarter of 40 MB. Their first live owners A, B and D each
+/// stream 1 MB/s in parallel, after the 60 s sleep and the 30 s ring delay.
 #[test]
 fn a_replacement_takes_each_range_from_the_first_live_owner() {
     let script = json!([{ "at": "1s", "crash": { "nodes": "C", "disk": "lost" } }, { "at": "40s", "replace": { "node": "C", "with": "E" } }]);

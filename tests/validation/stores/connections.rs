@@ -1,8 +1,9 @@
-//! Connections that outlive a cut. A message takes 1 ms, and is retransmitted 0.2, 0.4, 0.8 … s after it was first stopped.
+//! Tests connections that outlive a network partition. A message takes 1 ms, and is retransmitted 0.2, 0.4, 0.8 … s
+//! after it was first blocked.
 
 use super::*;
 
-/// Nothing is sent but the script's requests, which wait for ever.
+/// Returns a scenario whose only traffic is the script's requests, which have no client timeout.
 fn quiet(connections: Json) -> Json {
     let mut scenario = with(with(one_region(), "store", Json::Null), "network.connections", connections);
     scenario["cluster"]["coordination"] = json!({ "timeout": "10min", "peer_timeout": "never" });
@@ -10,18 +11,18 @@ fn quiet(connections: Json) -> Json {
     with(with(scenario, "cluster.anti_entropy", "off"), "settle", "11min")
 }
 
-fn cut(at: &str, lasts: &str) -> Json {
-    json!({ "at": at, "for": lasts, "cut": { "between": [["A", "B", "X"], ["C"]] } })
+fn cut(at: &str, duration: &str) -> Json {
+    json!({ "at": at, "for": duration, "cut": { "between": [["A", "B", "X"], ["C"]] } })
 }
 
 const TIMED_OUT: (&str, u64) = ("timeout", 600_000);
 
 #[test]
 fn a_message_arrives_with_the_first_retransmission_after_the_heal() {
-    let write = |connections, lasts| story(quiet(json!(connections)), &[cut("1s", lasts), put("A", 3)]).last();
-    // From 204.8 s on the waits are 120 s.
-    for (lasts, waits) in [("100ms", 200), ("3s", 3_200), ("4s", 6_400), ("210s", 324_800)] {
-        assert_eq!(write("on", lasts), ("ok", waits + 2), "{lasts}");
+    let write = |connections, duration| story(quiet(json!(connections)), &[cut("1s", duration), put("A", 3)]).last();
+    // From 204.8 s on, the retransmission interval is 120 s.
+    for (duration, waits) in [("100ms", 200), ("3s", 3_200), ("4s", 6_400), ("210s", 324_800)] {
+        assert_eq!(write("on", duration), ("ok", waits + 2), "{duration}");
     }
     assert_eq!(write("off", "100ms"), TIMED_OUT);
 }
@@ -29,9 +30,9 @@ fn a_message_arrives_with_the_first_retransmission_after_the_heal() {
 #[test]
 fn later_messages_wait_behind_held_ones() {
     let read = with(with(get("A", 3), "at", "6s"), "client", "bob");
-    let story = story(quiet(json!("on")), &[cut("1s", "4s"), put("A", 2), read]);
-    // The write is first, so the read finds nothing to repair.
-    assert_eq!((story.last(), story.stats("A").repairs_sent), (("ok", 1_402), 0));
+    let execution = story(quiet(json!("on")), &[cut("1s", "4s"), put("A", 2), read]);
+    // The write arrives first, so the read finds nothing to repair.
+    assert_eq!((execution.last(), execution.stats("A").repairs_sent), (("ok", 1_402), 0));
 }
 
 #[test]
@@ -55,16 +56,17 @@ fn suspecting_a_peer_closes_its_connection_only_with_give_up_suspects() {
 
 #[test]
 fn cassandra_drops_a_held_write_that_is_past_its_timeout() {
-    let writes =
-        |lasts| story(with(one_region(), "cluster.hints", "off"), &[cut("1s", lasts), put("A", 2)]).stats("C").writes;
+    let writes = |duration| {
+        story(with(one_region(), "cluster.hints", "off"), &[cut("1s", duration), put("A", 2)]).stats("C").writes
+    };
     assert_eq!((writes("1s"), writes("3s")), (1, 0));
 }
 
-/// Linux stalled for 19.8 and 39.5 s. Here the tries come after 280 ms times a power of two.
+/// Linux stalled for 19.8 and 39.5 s. Here, retransmissions occur after 280 ms times a power of two.
 #[test]
 fn the_initial_retransmission_timeout_can_include_the_round_trip_time() {
     let far = with(quiet(json!({ "adds_round_trip": true })), "network.within_region", "40ms");
-    let write = |lasts| story(far.clone(), &[cut("1s", lasts), put("A", 3)]).last();
+    let write = |duration| story(far.clone(), &[cut("1s", duration), put("A", 3)]).last();
     assert_eq!([write("15s"), write("20s")], [("ok", 64 * 280 + 80), ("ok", 128 * 280 + 80)]);
 }
 
@@ -72,22 +74,22 @@ fn recovering() -> Json {
     quiet(json!({ "recovers_losses": true, "give_up_after": "5s" }))
 }
 
-fn total_loss(lasts: &str) -> Json {
-    json!({ "at": "1s", "for": lasts, "link": { "from": "A", "to": "C", "loss": 1 } })
+fn total_loss(duration: &str) -> Json {
+    json!({ "at": "1s", "for": duration, "link": { "from": "A", "to": "C", "loss": 1 } })
 }
 
 #[test]
 fn a_loss_on_an_idle_connection_waits_for_the_retransmission_timeout() {
-    let write = |lasts| story(recovering(), &[total_loss(lasts), put("A", 3)]).last();
+    let write = |duration| story(recovering(), &[total_loss(duration), put("A", 3)]).last();
     assert_eq!(["10ms", "1s", "6s"].map(write), [("ok", 202), ("ok", 1_602), TIMED_OUT]);
     assert_eq!(story(quiet(json!("on")), &[total_loss("10ms"), put("A", 3)]).last(), TIMED_OUT);
 }
 
 #[test]
 fn a_later_message_reveals_a_loss_and_waits_behind_it() {
-    let latencies = |lasts, at: &str| {
+    let latencies = |duration, at: &str| {
         let later = with(with(put("A", 3), "at", at), "client", "bob");
-        let steps = story(recovering(), &[total_loss(lasts), put("A", 3), later]).end.steps;
+        let steps = story(recovering(), &[total_loss(duration), put("A", 3), later]).end.steps;
         steps.iter().filter_map(|step| Some(step.latency?.0 / 1_000_000)).collect::<Vec<_>>()
     };
     // The second write arrives at 1,051 ms, the retransmission a round trip later, and both acknowledgements at 1,054 ms.
@@ -103,7 +105,7 @@ fn a_lost_packet_survives_a_cut_but_no_crash() {
     assert_eq!(write(json!({ "at": "1100ms", "for": "10ms", "crash": { "nodes": "C" } })), TIMED_OUT);
 }
 
-/// Of the requests, 1 - 0.9² = 19 % lose a packet, and 2.8 % lose more than one.
+/// 1 - 0.9² = 19 % of the requests lose a packet, and 2.8 % lose more than one.
 #[test]
 fn packet_loss_costs_clients_a_retransmission_timeout_unless_they_share_a_busy_connection() {
     let p90 = |failures_known: &str, arrival: Json| {

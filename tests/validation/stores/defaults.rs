@@ -1,4 +1,5 @@
-//! The presets of `"store"`: their defaults are pinned, a scenario overrides them, and invalid settings are refused.
+//! Tests the `"store"` presets: their defaults are pinned, scenarios can override them, and invalid settings are
+//! rejected.
 
 use dynamo_sim::scenario::spec::Store;
 
@@ -42,11 +43,11 @@ fn defaults_are_pinned_and_written_out_give_the_same_run() {
 
 #[test]
 fn overrides_merge_into_store_defaults_by_field_and_other_variants_replace_them() {
-    let field = |store: &str, path: &str, own: Json| {
-        let whole = expanded(&with(small(json!(store)), path, own));
-        path.split('.').fold(&whole, |value, field| &value[field]).clone()
+    let field = |store: &str, path: &str, replacement: Json| {
+        let scenario = expanded(&with(small(json!(store)), path, replacement));
+        path.split('.').fold(&scenario, |value, field| &value[field]).clone()
     };
-    let cassandra = |path, own| field("cassandra-4.1", path, own);
+    let cassandra = |path, replacement| field("cassandra-4.1", path, replacement);
     assert_eq!(cassandra("cluster.coordination.timeout", json!({ "get": "1s" })), json!({ "get": "1s", "put": "2s" }));
     assert_eq!(cassandra("cluster.detector", json!({ "local": {} })), json!({ "local": {} }));
     assert_eq!(cassandra("cluster.detector", json!("phi"))["phi"]["longest_interval"], "2s");

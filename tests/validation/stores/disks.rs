@@ -1,4 +1,4 @@
-//! What a store does when its disk fails, and when a key is not on it.
+//! Tests how the store presets handle disk failures and reads of absent keys.
 
 use super::*;
 use crate::common::{read_json, run_text};
@@ -13,7 +13,7 @@ fn cassandra_takes_a_node_with_a_failed_disk_out_of_service() {
         with(read_json("tests/data/stores/bad-disk.json"), "clients", json!([{ "name": "app", "rate": "20/s" }]));
     let stopped = run_text(&file.to_string(), &[]);
     assert!(stopped.must_pass().must_say("n3 shut down at 5.").details().contains("caused 1 disk error"));
-    // A corrupt SSTable leaves the node serving. It is one of the two replicas that most reads ask.
+    // A corrupt SSTable leaves the node serving, and it is one of the two replicas that most reads query.
     let serving = run_text(&file.to_string(), &["cluster.storage.stops_on_error=false"]);
     assert!(serving.metric("get.success") < 0.7);
 }
@@ -46,8 +46,8 @@ fn a_node_that_is_restarted_with_its_bad_disk_stops_again() {
 fn riak_reads_an_absent_key_without_its_disk() {
     let riak = json!({ "version": 2, "store": "riak-3", "settle": "1s", "keys": { "K": { "value": "old" } },
         "cluster": { "nodes": 5, "storage": { "read": "5ms" } }, "network": { "within_region": "1ms", "client": "0s" } });
-    let of = |key: &str| with(get("n1", "all"), "get.key", key);
-    assert_eq!(story(riak.clone(), &[of("K")]).last(), ("ok", 7));
-    assert_eq!(story(riak.clone(), &[of("absent")]).last(), ("ok", 2));
-    assert_eq!(story(with(riak, "cluster.storage.keys_in_memory", false), &[of("absent")]).last(), ("ok", 7));
+    let get_key = |key: &str| with(get("n1", "all"), "get.key", key);
+    assert_eq!(story(riak.clone(), &[get_key("K")]).last(), ("ok", 7));
+    assert_eq!(story(riak.clone(), &[get_key("absent")]).last(), ("ok", 2));
+    assert_eq!(story(with(riak, "cluster.storage.keys_in_memory", false), &[get_key("absent")]).last(), ("ok", 7));
 }

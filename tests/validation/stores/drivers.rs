@@ -1,20 +1,20 @@
-//! Drivers: whom they contact, what they retry, and how they learn of failures.
+//! Tests client drivers: routing, retries and failure detection.
 
 use super::*;
 
-/// One session in the east writes every 100 ms, so many times.
+/// Returns a scenario in which one session in the east writes `operations` times, 100 ms apart.
 fn app(operations: u32, w: &str) -> Json {
     let group = json!({ "name": "app", "location": "region:east", "start": "1s", "operations": operations, "w": w,
         "arrival": { "closed": { "think": "100ms" } }, "keys": { "only": ["K"] }, "mix": { "put": 1 } });
     with(with(with(two_regions(), "clients", [group]), "duration", "30s"), "network.client", "1ms")
 }
 
-fn contacted(story: &Story) -> Vec<&str> {
-    story.receivers(Leg::ClientRequest)
+fn contacted(execution: &Story) -> Vec<&str> {
+    execution.receivers(Leg::ClientRequest)
 }
 
-fn count(story: &Story, node: &str) -> usize {
-    contacted(story).iter().filter(|to| **to == node).count()
+fn count(execution: &Story, node: &str) -> usize {
+    contacted(execution).iter().filter(|to| **to == node).count()
 }
 
 #[test]
@@ -31,15 +31,15 @@ fn a_driver_contacts_local_replicas_and_then_other_local_nodes_only() {
 fn a_driver_that_fetches_the_ring_from_another_region_sends_no_request_there() {
     let mut scenario = app(20, "one");
     scenario["clients"][0]["routing"] = json!({ "ring_aware": { "among": "near", "poll": "1ms" } });
-    let story = story(scenario, &[down(&["E1", "E2", "E3", "E4"])]);
-    assert_eq!(["W1", "W2", "W3"].map(|node| count(&story, node)), [0, 0, 0]);
-    assert_eq!(["E1", "E2", "E3", "E4"].map(|node| count(&story, node)), [1, 1, 1, 1]);
+    let execution = story(scenario, &[down(&["E1", "E2", "E3", "E4"])]);
+    assert_eq!(["W1", "W2", "W3"].map(|node| count(&execution, node)), [0, 0, 0]);
+    assert_eq!(["E1", "E2", "E3", "E4"].map(|node| count(&execution, node)), [1, 1, 1, 1]);
 }
 
 #[test]
 fn unavailable_is_retried_once_at_another_node() {
-    let story = story(app(1, "all"), &[down(&["W1"])]);
-    assert!(matches!(contacted(&story)[..], [first, second] if first != second), "{:?}", contacted(&story));
+    let execution = story(app(1, "all"), &[down(&["W1"])]);
+    assert!(matches!(contacted(&execution)[..], [first, second] if first != second), "{:?}", contacted(&execution));
 }
 
 #[test]
@@ -51,29 +51,32 @@ fn a_write_that_times_out_is_not_retried() {
 fn a_retry_can_stay_with_its_node() {
     let mut scenario = app(1, "all");
     scenario["clients"][0]["retries"] = json!({ "times": 5, "to": "same" });
-    let story = story(scenario, &[down(&["W1"])]);
-    assert_eq!(count(&story, contacted(&story)[0]), 6);
+    let execution = story(scenario, &[down(&["W1"])]);
+    assert_eq!(count(&execution, contacted(&execution)[0]), 6);
 }
 
 #[test]
 fn a_driver_learns_of_a_crash_by_one_refusal_and_reconnects() {
-    let story = story(app(280, "one"), &[with(silent("E1"), "for", "10s")]);
-    let seconds =
-        story.sent.iter().filter(|sent| sent.from == "client" && sent.to == "E1").map(|sent| sent.at.0 / 1_000_000_000);
+    let execution = story(app(280, "one"), &[with(silent("E1"), "for", "10s")]);
+    let seconds = execution
+        .sent
+        .iter()
+        .filter(|sent| sent.from == "client" && sent.to == "E1")
+        .map(|sent| sent.at.0 / 1_000_000_000);
     let (before, after): (Vec<u64>, Vec<u64>) = seconds.partition(|second| *second < 10);
     // The node admits clients 10 s after its restart.
     assert!(before.len() == 1 && (20..=21).contains(&after[0]), "{before:?} {after:?}");
-    assert_eq!(story.end.nodes.iter().map(|node| node.puts_coordinated).sum::<u64>(), 280);
+    assert_eq!(execution.end.nodes.iter().map(|node| node.puts_coordinated).sum::<u64>(), 280);
 }
 
 #[test]
 fn a_driver_avoids_a_paused_node_after_a_timeout() {
-    let story = story(app(100, "one"), &[json!({ "at": "0s", "pause": { "nodes": "E1" } })]);
-    assert_eq!(count(&story, "E1"), 1);
+    let execution = story(app(100, "one"), &[json!({ "at": "0s", "pause": { "nodes": "E1" } })]);
+    assert_eq!(count(&execution, "E1"), 1);
 }
 
-/// The driver keeps the node for 42 s, in which its 1,024 places are filled four times. The real driver 3.11.5 failed
-/// 3,541 requests at this rate, and 4,096 at 3,000 a second.
+/// The driver keeps using the node for 42 s, during which its 1,024 request slots fill four times. The real driver
+/// 3.11.5 failed 3,541 requests at this rate, and 4,096 at 3,000 per second.
 #[test]
 fn the_java_driver_3_limits_the_requests_that_wait_for_a_silent_node() {
     let scenario = json!({ "version": 1, "store": "scylladb-6", "duration": "46s", "cluster": { "nodes": 3 },
@@ -86,27 +89,28 @@ fn the_java_driver_3_limits_the_requests_that_wait_for_a_silent_node() {
     }
 }
 
-/// When each request went to n1 or n2, in milliseconds after both have paused. All nodes are replicas.
+/// Returns the send times of requests to n1 and n2, in milliseconds since both paused. All nodes are replicas.
 fn sent_to_two_paused(nodes: u32, rate: &str, delay: &str, driver: &str) -> Vec<u64> {
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "12s",
         "cluster": { "nodes": nodes, "replication": { "n": nodes } }, "network": { "client": delay },
         "clients": [{ "rate": rate, "mix": { "put": 1 }, "timeout": "12s",
             "failures_known": { "by_effects": { "driver": driver } } }] });
-    let story = story(scenario, &[json!({ "at": "2s", "pause": ["n1", "n2"] })]);
-    let sent = story.sent.iter().filter(|sent| sent.from == "client" && ["n1", "n2"].contains(&&*sent.to));
+    let execution = story(scenario, &[json!({ "at": "2s", "pause": ["n1", "n2"] })]);
+    let sent = execution.sent.iter().filter(|sent| sent.from == "client" && ["n1", "n2"].contains(&&*sent.to));
     sent.filter_map(|sent| (sent.at.0 / 1_000_000).checked_sub(2_000)).collect()
 }
 
 #[test]
 fn the_java_driver_4_avoids_replicas_with_ten_requests_in_flight_and_no_responses() {
-    // They win only against each other, by turns, until one has ten.
+    // The paused nodes are chosen only over each other, alternately, until one has ten requests in flight.
     assert_eq!(sent_to_two_paused(5, "50/s", "1us", "java-4").len(), 10 + 9);
-    // With 80 in flight each, they are slow 200 ms after their last responses, which travel for 100 ms.
+    // With 80 in flight each, they count as slow 200 ms after their last responses, which take 100 ms to arrive.
     let last = *sent_to_two_paused(5, "2000/s", "100ms", "java-4").last().unwrap();
     assert!((270..=300).contains(&last), "{last}");
 }
 
-/// A request then goes to them if both choices fall on them: in one of six pairs of four nodes, or of ten of five.
+/// A request goes to a paused node if both random choices are paused: one pair in six with four nodes, one in ten with
+/// five.
 #[test]
 fn slow_replicas_keep_their_share_if_they_are_half_of_all_or_the_driver_is_another() {
     for (nodes, driver, pairs) in [(4, "java-4", 6.0), (5, "python", 10.0)] {
@@ -115,17 +119,17 @@ fn slow_replicas_keep_their_share_if_they_are_half_of_all_or_the_driver_is_anoth
     }
 }
 
-/// When one session, which reads without a pause and waits for 2 s, has sent a request to A, in seconds.
+/// Returns the send times, in seconds, of requests to A from one session that reads continuously with a 2 s timeout.
 fn requests_to_a(group: Json, fault: Json) -> Vec<f64> {
     let mut reader = json!({ "name": "app", "start": "1s", "r": "quorum", "timeout": "2s",
         "arrival": { "closed": { "think": "10ms" } }, "keys": { "only": ["K"] }, "mix": { "get": 1 } });
     reader.as_object_mut().unwrap().extend(group.as_object().unwrap().clone());
-    let story = story(with(with(one_region(), "clients", [reader]), "duration", "13s"), &[fault]);
-    let to_a = story.sent.iter().filter(|sent| sent.leg == Leg::ClientRequest && sent.to == "A");
+    let execution = story(with(with(one_region(), "clients", [reader]), "duration", "13s"), &[fault]);
+    let to_a = execution.sent.iter().filter(|sent| sent.leg == Leg::ClientRequest && sent.to == "A");
     to_a.map(|sent| sent.at.0 as f64 / 1e9).collect()
 }
 
-/// A answers after its own timeout of 5 s. Until then it has one request more in flight than any other replica.
+/// A responds after its own 5 s timeout. Until then it has one more request in flight than any other replica.
 #[test]
 fn a_request_that_the_driver_has_given_up_is_in_flight_until_its_response_comes() {
     let alone = json!({ "at": "0s", "cut": { "between": ["A", ["B", "C"]] } });

@@ -1,4 +1,5 @@
-//! `scenarios/garage.json` beside the measurements in `tests/data/garage`. The test writes `results/reference/garage.md`.
+//! Compares `scenarios/garage.json` with the measurements in `tests/data/garage`, and generates
+//! `results/reference/garage.md`.
 
 use std::fmt::Write;
 
@@ -12,18 +13,19 @@ use crate::common::{assert_golden, read, read_json};
 
 const NODES: [&str; 3] = ["a", "b", "c"];
 
-/// The rows of a file of measurements whose first cells are these.
-fn measured(file: &str, first: &[&str]) -> Vec<Vec<String>> {
+/// Returns the rows of a measurement file that start with the cells in `prefix`.
+fn measured(file: &str, prefix: &[&str]) -> Vec<Vec<String>> {
     let text = read(format!("tests/data/garage/{file}.csv"));
     let rows = text.lines().skip(1).map(|line| line.split(',').map(String::from).collect::<Vec<_>>());
-    rows.filter(|row| row.iter().zip(first).all(|(cell, wanted)| cell == wanted)).collect()
+    rows.filter(|row| row.iter().zip(prefix).all(|(cell, wanted)| cell == wanted)).collect()
 }
 
 fn number(row: &[String], column: usize) -> f64 {
     row[column].parse().unwrap()
 }
 
-/// The example in a layout and a consistency mode. Each delay has the 0.6 ms of a hop and of the proxy.
+/// Returns the example scenario for a delay layout and consistency mode. Each delay includes 0.6 ms for the hop and
+/// the proxy.
 fn garage(layout: &str, mode: &str) -> Json {
     let mut scenario = with(with(read_json("scenarios/garage.json"), "expect", Json::Null), "show", Json::Null);
     if layout == "constant" {
@@ -72,10 +74,10 @@ impl Operations {
         self.0.iter().filter(move |op| op.group.index() == group && op.kind == kind)
     }
 
-    fn quantile(&self, group: usize, kind: OpKind, share: f64) -> f64 {
-        let mut all: Vec<f64> = self.some(group, kind).map(|op| op.ms).collect();
-        all.sort_by(f64::total_cmp);
-        all[(all.len() as f64 * share) as usize]
+    fn quantile(&self, group: usize, kind: OpKind, q: f64) -> f64 {
+        let mut latencies: Vec<f64> = self.some(group, kind).map(|op| op.ms).collect();
+        latencies.sort_by(f64::total_cmp);
+        latencies[(latencies.len() as f64 * q) as usize]
     }
 
     fn stale_share(&self, group: usize) -> f64 {
@@ -84,25 +86,25 @@ impl Operations {
     }
 }
 
-/// The numbers that are outside their tolerance, each with the error that it may not exceed: a share of the measured
-/// latency, or a difference of stale shares.
+/// Results known to be outside their tolerance, each with its maximum error: relative to the measured latency, or an
+/// absolute difference of stale fractions.
 const KNOWN_MISSES: [(&str, f64); 3] = [
     ("jitter: P50 of put at c", 0.06),
     ("jitter, degraded: stale reads", 0.055),
     ("jitter, dangerous: stale reads", 0.105),
 ];
 
-/// The mark of a known miss. Any other miss fails the test, also when the page is renewed.
+/// Returns the marker for a known miss. Any other miss fails the test, even when regenerating the page.
 #[track_caller]
-fn mark(what: &str, is_within: bool, error: f64) -> &'static str {
-    match KNOWN_MISSES.iter().find(|(known, _)| *known == what) {
-        Some((_, most)) => {
-            assert!(!is_within, "{what} is within its tolerance now; remove it from the known misses");
-            assert!(error <= *most, "{what} misses by {error}, which is more than the known {most}");
+fn mark(label: &str, is_within: bool, error: f64) -> &'static str {
+    match KNOWN_MISSES.iter().find(|(known, _)| *known == label) {
+        Some((_, max_error)) => {
+            assert!(!is_within, "{label} is within its tolerance now; remove it from the known misses");
+            assert!(error <= *max_error, "{label} misses by {error}, which is more than the known {max_error}");
             " †"
         }
         None => {
-            assert!(is_within, "{what} is outside its tolerance, with an error of {error}");
+            assert!(is_within, "{label} is outside its tolerance, with an error of {error}");
             ""
         }
     }
@@ -115,23 +117,27 @@ fn latencies(page: &mut String) {
         let run = Operations::of(&garage(layout, "consistent"), 1);
         for row in measured("latency", &[layout, "consistent", "k2v"]) {
             let kind = if row[3] == "get" { OpKind::Get } else { OpKind::Put };
-            let at = NODES.iter().position(|node| *node == row[4]).unwrap();
+            let node_index = NODES.iter().position(|node| *node == row[4]).unwrap();
             write!(page, "| {layout} | {} | {} |", row[3], row[4]).unwrap();
-            for (share, column) in [(0.5, 11), (0.9, 14), (0.99, 17)] {
-                let (real, ours) = (number(&row, column), run.quantile(at, kind, share));
+            for (q, column) in [(0.5, 11), (0.9, 14), (0.99, 17)] {
+                let (real, simulated) = (number(&row, column), run.quantile(node_index, kind, q));
                 let is_near = match (layout, kind) {
-                    ("constant", _) => share > 0.5 || (ours - real).abs() <= 2.0,
-                    (_, OpKind::Put) => share > 0.9 || (ours / real - 1.0).abs() <= 0.05,
-                    _ => at > 0 || (number(&row, column + 1) - 3.0..=number(&row, column + 2) + 3.0).contains(&ours),
+                    ("constant", _) => q > 0.5 || (simulated - real).abs() <= 2.0,
+                    (_, OpKind::Put) => q > 0.9 || (simulated / real - 1.0).abs() <= 0.05,
+                    _ => {
+                        node_index > 0
+                            || (number(&row, column + 1) - 3.0..=number(&row, column + 2) + 3.0).contains(&simulated)
+                    }
                 };
-                let what = format!("{layout}: P{:.0} of {} at {}", 100.0 * share, row[3], row[4]);
-                write!(page, " {real:.1} | {ours:.1}{} |", mark(&what, is_near, (ours / real - 1.0).abs())).unwrap();
+                let label = format!("{layout}: P{:.0} of {} at {}", 100.0 * q, row[3], row[4]);
+                write!(page, " {real:.1} | {simulated:.1}{} |", mark(&label, is_near, (simulated / real - 1.0).abs()))
+                    .unwrap();
             }
             page.push('\n');
         }
     }
     let all = Operations::of(&with(garage("jitter", "consistent"), "cluster.reads", Json::Null), 1);
-    let [p90, p99] = [0.9, 0.99].map(|share| all.quantile(0, OpKind::Get, share));
+    let [p90, p99] = [0.9, 0.99].map(|q| all.quantile(0, OpKind::Get, q));
     writeln!(page, "\nWith reads that ask all three replicas, P90 and P99 of gets at `a` under jitter would be {p90:.0} and {p99:.0} ms.").unwrap();
 }
 
@@ -142,11 +148,11 @@ fn staleness(page: &mut String) {
         .flat_map(|layout| ["consistent", "degraded", "dangerous"].map(|mode| (layout, mode)))
     {
         let mut rows = measured("staleness", &[layout, mode]);
-        // There the read races the write within a millisecond.
+        // In these rows the read races the write within a millisecond.
         rows.retain(|row| {
             !((layout, mode, &row[4][..]) == ("constant", "dangerous", "20") && row[2] != "c" && row[3] != "c")
         });
-        // Without jitter every trial of a row ends alike.
+        // Without jitter, all trials of a row have the same outcome.
         let trials = if layout == "jitter" { 2_000 } else { 50 };
         let group = |(number, row): (usize, &Vec<String>)| {
             json!({ "name": format!("row{number}"), "location": "nowhere", "operations": trials, "arrival": { "closed": { "think": "150ms" } },
@@ -156,9 +162,10 @@ fn staleness(page: &mut String) {
         let scenario = with(garage(layout, mode), "clients", rows.iter().enumerate().map(group).collect::<Json>());
         // The rows were measured one after another, so they do not queue on a connection.
         let run = Operations::of(&with(with(scenario, "duration", "30min"), "network.fifo", false), 1);
-        let off: Vec<f64> =
+        let errors: Vec<f64> =
             rows.iter().enumerate().map(|(group, row)| (run.stale_share(group) - number(row, 8)).abs()).collect();
-        let (largest, mean) = (off.iter().copied().fold(0.0, f64::max), off.iter().sum::<f64>() / off.len() as f64);
+        let (largest, mean) =
+            (errors.iter().copied().fold(0.0, f64::max), errors.iter().sum::<f64>() / errors.len() as f64);
         let allowed = if mode == "consistent" {
             0.0
         } else if (layout, mode) == ("jitter", "dangerous") {
@@ -171,7 +178,8 @@ fn staleness(page: &mut String) {
     }
 }
 
-/// `b` is away. Groups 0 and 1 read at `a` and `c`, group 2 writes at both, and group 3 reads at `b` what it has missed.
+/// Simulates a fault of node `b`. Groups 0 and 1 read at `a` and `c`, group 2 writes at both, and group 3 reads the
+/// keys that `b` missed from `b`.
 fn fault(fault: &str, seconds: u32, mode: &str, seed: u64) -> Operations {
     let (from, back) = (20, 20 + seconds);
     let group = |name: &str, among: Json, rate: &str, times: [String; 2], rest: Json| {
@@ -194,25 +202,22 @@ fn fault(fault: &str, seconds: u32, mode: &str, seed: u64) -> Operations {
     Operations::of(&with(scenario, "duration", format!("{}s", back + 45)), seed)
 }
 
-/// The least and the greatest of twenty seeds.
-fn over_seeds(each: impl Fn(u64) -> f64) -> (f64, f64) {
-    (1..=20).map(each).fold((f64::MAX, 0.0), |(least, most), value| (least.min(value), most.max(value)))
+/// Returns the minimum and maximum of `measure` over twenty seeds.
+fn over_seeds(measure: impl Fn(u64) -> f64) -> (f64, f64) {
+    (1..=20).map(measure).fold((f64::MAX, 0.0), |(min, max), value| (min.min(value), max.max(value)))
 }
 
 fn faults(page: &mut String) {
     let slow = |run: &Operations, group: usize| {
         run.0.iter().filter(|op| op.group.index() == group && op.ms > 2_000.0).count() as f64
     };
-    let mut row = |what: &str,
-                   real: String,
-                   (least, most): (f64, f64),
-                   allowed: std::ops::RangeInclusive<f64>,
-                   digits: usize| {
-        assert!(allowed.contains(&least) && allowed.contains(&most), "{what}: {least} to {most} is not in {allowed:?}");
-        let ours =
-            if least == most { format!("{least:.digits$}") } else { format!("{least:.digits$} to {most:.digits$}") };
-        writeln!(page, "| {what} | {real} | {ours} |").unwrap();
-    };
+    let mut row =
+        |label: &str, real: String, (min, max): (f64, f64), allowed: std::ops::RangeInclusive<f64>, digits: usize| {
+            assert!(allowed.contains(&min) && allowed.contains(&max), "{label}: {min} to {max} is not in {allowed:?}");
+            let simulated =
+                if min == max { format!("{min:.digits$}") } else { format!("{min:.digits$} to {max:.digits$}") };
+            writeln!(page, "| {label} | {real} | {simulated} |").unwrap();
+        };
     let real = |fault, op| measured("faults", &["constant", "consistent", fault, op, "a"]).remove(0);
     let hung = |row: Vec<String>| (number(&row, 5) - number(&row, 7)).to_string();
     let (killed, paused) =
@@ -246,8 +251,8 @@ fn faults(page: &mut String) {
             let rows = measured("return", &["constant", mode, name]);
             let sum = |column| rows.iter().map(|row| number(row, column)).sum::<f64>();
             let mean = (1..=20).map(|seed| fault(action, seconds, mode, seed).stale_share(3)).sum::<f64>() / 20.0;
-            let what = format!("after the {name}, {mode}: stale share of gets at `b` (mean)");
-            row(&what, format!("{:.2}", sum(6) / sum(4)), (mean, mean), allowed.clone(), 2);
+            let label = format!("after the {name}, {mode}: stale share of gets at `b` (mean)");
+            row(&label, format!("{:.2}", sum(6) / sum(4)), (mean, mean), allowed.clone(), 2);
         }
     }
 }

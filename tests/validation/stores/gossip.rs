@@ -1,4 +1,4 @@
-//! Cassandra's failure detector, and the gossip that feeds it.
+//! Tests Cassandra's failure detector and the gossip that feeds it.
 
 use super::*;
 use crate::common::{Table, read_json};
@@ -49,8 +49,8 @@ fn an_earlier_short_fault_does_not_change_the_detection_time() {
     }
 }
 
-/// The restarted process lives for one round, so the window holds only the initial interval of 2 s. Its heartbeat is up
-/// to 1 s before the second crash, and the check that convicts it up to 1 s after the threshold.
+/// The restarted process lives for one round, so the window holds only the initial interval of 2 s. Its heartbeat comes
+/// up to 1 s before the second crash, and the check that convicts it up to 1 s after the threshold.
 #[test]
 fn a_restart_clears_the_window_of_a_convicted_node() {
     let steps = [json!({ "at": "20s", "for": "30s", "crash": "n2" }), json!({ "at": "51s", "crash": "n2" })];

@@ -1,40 +1,40 @@
-//! Hints at the coordinator: their window, lifetime, timer and throttle.
+//! Tests hints stored at the coordinator: hint window, TTL, scan timer and throttle.
 
 use super::*;
 
-/// C is down for some hours, while a new key is written each minute.
+/// Takes C down for `hours` while a new key is written every minute.
 fn outage(hours: u32, scenario: Json) -> Story {
-    let lasts = format!("{hours}h");
+    let duration = format!("{hours}h");
     let writer = json!({ "name": "app", "arrival": { "open": { "rate": "1/min", "spacing": "even" } }, "keys": "new", "mix": { "put": 1 },
         "routing": { "load_balancer": { "among": "X" } } });
-    let scenario = with(with(with(scenario, "clients", [writer]), "duration", &lasts[..]), "settle", "1min");
-    story(with(scenario, "keys", json!({})), &[with(down(&["C"]), "for", lasts)])
+    let scenario = with(with(with(scenario, "clients", [writer]), "duration", &duration[..]), "settle", "1min");
+    story(with(scenario, "keys", json!({})), &[with(down(&["C"]), "for", duration)])
 }
 
 #[test]
 fn the_first_three_hours_of_an_outage_arrive_as_hints() {
-    let story = outage(4, one_region());
+    let execution = outage(4, one_region());
     assert!(
-        story.stored_keys("A").abs_diff(240) <= 1 && story.stored_keys("C").abs_diff(180) <= 1,
+        execution.stored_keys("A").abs_diff(240) <= 1 && execution.stored_keys("C").abs_diff(180) <= 1,
         "{:?}",
-        story.end.stored_keys
+        execution.end.stored_keys
     );
-    assert_eq!(story.stats("X").hints_past_window, story.stored_keys("A") - story.stored_keys("C"));
+    assert_eq!(execution.stats("X").hints_past_window, execution.stored_keys("A") - execution.stored_keys("C"));
 }
 
 #[test]
 fn hints_older_than_their_lifetime_do_nothing() {
-    let story = outage(2, with(one_region(), "cluster.hints.ttl", "1h"));
-    assert!(story.stored_keys("C").abs_diff(60) <= 1, "{:?}", story.end.stored_keys);
+    let execution = outage(2, with(one_region(), "cluster.hints.ttl", "1h"));
+    assert!(execution.stored_keys("C").abs_diff(60) <= 1, "{:?}", execution.end.stored_keys);
 }
 
 #[test]
 fn the_hint_window_is_not_reset_by_a_restart_of_the_coordinator() {
     let restart = json!({ "at": "40s", "for": "1s", "crash": { "nodes": "X" } });
     let late = with(with(put("X", "one"), "at", "42s"), "put.key", "L");
-    let story =
+    let execution =
         story(with(one_region(), "cluster.hints.window", "30s"), &[down(&["C"]), put("X", "one"), restart, late]);
-    assert_eq!((story.stats("X").hints_created, story.stats("X").hints_past_window), (1, 1));
+    assert_eq!((execution.stats("X").hints_created, execution.stats("X").hints_past_window), (1, 1));
 }
 
 #[test]
@@ -48,21 +48,21 @@ fn a_silent_replica_is_hinted_at_the_timeout_although_the_client_has_its_answer(
 fn no_read_is_answered_with_a_coordinators_hint() {
     let lost_at_home = with(put("A", "any"), "put.reaches", json!([]));
     let failing = json!({ "at": "0s", "for": "2s", "disk_error": { "nodes": "A", "on": "write" } });
-    let story = story(one_region(), &[down(&["B", "C"]), failing, lost_at_home, with(get("A", "one"), "at", "3s")]);
-    assert_eq!((story.stats("A").hints_held, story.read()), (2, &["old".to_string()][..]));
+    let execution = story(one_region(), &[down(&["B", "C"]), failing, lost_at_home, with(get("A", "one"), "at", "3s")]);
+    assert_eq!((execution.stats("A").hints_held, execution.read()), (2, &["old".to_string()][..]));
 }
 
-/// Seconds from the return of a node until its first and its last hint are sent.
+/// Returns the seconds from a node's return until the first and the last hint are sent to it.
 fn drain(holders: usize) -> (f64, f64) {
     let among: Vec<String> = (2..2 + holders).map(|node| format!("n{node}")).collect();
     let writer = json!({ "name": "app", "start": "1s", "operations": 1024 * holders, "arrival": { "closed": {} }, "keys": "new",
         "mix": { "put": 1 }, "value_size": "100KiB", "routing": { "load_balancer": { "among": among, "pick": "in_turn" } } });
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "20s", "settle": "1100s", "clients": [writer],
         "cluster": { "nodes": 11, "ring": { "random_tokens": { "per_node": 1 } }, "replication": { "n": 11 } } });
-    let story = story(scenario, &[with(down(&["n1"]), "for", "20s")]);
-    assert_eq!(story.stored_keys("n1"), 1024 * holders as u64);
+    let execution = story(scenario, &[with(down(&["n1"]), "for", "20s")]);
+    assert_eq!(execution.stored_keys("n1"), 1024 * holders as u64);
     let times: Vec<f64> =
-        story.sent.iter().filter(|sent| sent.leg == Leg::Hint).map(|sent| sent.at.0 as f64 / 1e9 - 20.0).collect();
+        execution.sent.iter().filter(|sent| sent.leg == Leg::Hint).map(|sent| sent.at.0 as f64 / 1e9 - 20.0).collect();
     (times[0], times[times.len() - 1])
 }
 
@@ -70,7 +70,7 @@ fn drain(holders: usize) -> (f64, f64) {
 fn each_node_replays_hints_at_its_share_of_the_throttle_from_its_second_scan() {
     for holders in [1, 10] {
         let (first, last) = drain(holders);
-        // Gossip takes up to four rounds to tell eleven nodes of the return.
+        // Gossip needs up to four rounds to spread the return to eleven nodes.
         assert!(
             (10.0..24.0).contains(&first) && (1_009.0..1_024.0).contains(&last),
             "{holders}: {first} s to {last} s"
@@ -78,7 +78,7 @@ fn each_node_replays_hints_at_its_share_of_the_throttle_from_its_second_scan() {
     }
 }
 
-/// The times at which X starts to send hints.
+/// Returns the times at which X sends hint batches, in seconds.
 fn hint_batches_of_x(scenario: Json, steps: &[Json]) -> Vec<f64> {
     let is_batch = |event: &&Json| event["event"] == "sent" && event["leg"] == "hint" && event["from"] == "X";
     traced_events(&with(scenario, "script", steps), "hints").iter().filter(is_batch).map(seconds).collect()

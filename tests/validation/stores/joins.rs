@@ -1,4 +1,4 @@
-//! Joins that fail or are refused in the real stores, and the cleanup before a leave.
+//! Tests joins that fail or are refused in the real stores, and the cleanup before a leave.
 
 use super::*;
 use crate::common::read_json;
@@ -7,20 +7,20 @@ fn fixture(name: &str) -> Json {
     read_json(format!("tests/data/stores/user_reports/{name}.json"))
 }
 
-fn has_notice(scenario: &Json, words: &str) -> bool {
+fn has_notice(scenario: &Json, text: &str) -> bool {
     let run = Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();
-    run.notices().iter().any(|notice| notice.contains(words))
+    run.notices().iter().any(|notice| notice.contains(text))
 }
 
 fn join(at: &str) -> Json {
     json!({ "at": at, "join": { "node": "n5" } })
 }
 
-fn fault(kind: &str, at: &str, lasts: &str) -> Json {
-    json!({ "at": at, "for": lasts, kind: { "nodes": "n2" } })
+fn fault(kind: &str, at: &str, duration: &str) -> Json {
+    json!({ "at": at, "for": duration, kind: { "nodes": "n2" } })
 }
 
-/// Which joins are completed. The first is at 1 s, and streams for over a minute: in Cassandra from 31 s on.
+/// Returns whether each join completed. The first starts at 1 s and streams for over a minute, in Cassandra from 31 s.
 fn completed(store: Json, steps: &[Json]) -> Vec<bool> {
     let scenario = with(fixture("source-dies-during-a-join"), "store", store);
     story(scenario, &[&[join("1s")], steps].concat()).end.moves.iter().map(|moved| moved.to.is_some()).collect()
@@ -36,10 +36,14 @@ fn a_join_whose_source_crashes_fails_until_it_is_repeated() {
 
 #[test]
 fn a_join_fails_only_if_a_source_is_down_when_it_is_needed() {
-    for (kind, at, lasts, is_completed) in
+    for (kind, at, duration, is_completed) in
         [("crash", "5s", "5s", true), ("crash", "5s", "60s", false), ("pause", "45s", "10s", true)]
     {
-        assert_eq!(completed(json!("cassandra-4.1"), &[fault(kind, at, lasts)]), [is_completed], "{kind} {at} {lasts}");
+        assert_eq!(
+            completed(json!("cassandra-4.1"), &[fault(kind, at, duration)]),
+            [is_completed],
+            "{kind} {at} {duration}"
+        );
     }
 }
 
@@ -65,7 +69,7 @@ fn a_deleted_value_returns_after_a_leave_in_cassandra_but_not_in_scylladb() {
 fn a_seed_that_joins_and_a_join_in_two_racks_get_notices() {
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "cluster": { "nodes": 4, "spares": 1 }, "script": [join("1s")] });
     let seeds = |seeds: [&str; 2]| with(scenario.clone(), "cluster.membership.seeds", seeds);
-    assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|it| has_notice(&seeds(it), "a seed joins")), [true, false]);
+    assert_eq!([["n1", "n5"], ["n1", "n2"]].map(|names| has_notice(&seeds(names), "a seed joins")), [true, false]);
     let racks = |count: u32| with(scenario.clone(), "cluster.racks", count);
     assert_eq!([1, 2, 3].map(|count| has_notice(&racks(count), "in two racks")), [false, true, false]);
     assert!(!has_notice(&with(racks(2), "cluster.placement.tokens", "random"), "in two racks"));

@@ -1,4 +1,5 @@
-//! The stores as they are operated: known mismatches, their own test suites, and the gaps that remain.
+//! Tests the store presets in operational scenarios: known mismatches, ports of the stores' own test suites, and the
+//! remaining modelling gaps.
 
 use dynamo_sim::scenario::spec::Store;
 
@@ -9,7 +10,7 @@ fn open(scenario: &Json) -> Scenario {
     Scenario::from_text(&scenario.to_string()).unwrap_or_else(|error| panic!("{}: {error}", scenario["about"]))
 }
 
-/// What is wrong with a scenario that must pass, or must fail with a notice of this gap.
+/// Returns an error message unless the scenario passes or, if `gap` is given, fails with a notice about that gap.
 fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
     let Some(gap) = gap else {
         let sweep = open(scenario).sweep().unwrap();
@@ -17,8 +18,9 @@ fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
     };
     let run = open(scenario).run().unwrap();
     let row = Store::table_of_gaps().lines().find(|row| row.contains(gap)).map(String::from);
-    let is_told = row.is_some_and(|row| row.ends_with("|  |") || run.notices().iter().any(|it| it.contains(gap)));
-    (run.status() != Status::Violated || !is_told).then(|| format!("no gap {gap:?}: {}", run.text(120)))
+    let is_reported =
+        row.is_some_and(|row| row.ends_with("|  |") || run.notices().iter().any(|notice| notice.contains(gap)));
+    (run.status() != Status::Violated || !is_reported).then(|| format!("no gap {gap:?}: {}", run.text(120)))
 }
 
 #[test]
@@ -32,21 +34,21 @@ fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
     ];
     let files = json_files("tests/data/stores/operations");
     assert_eq!(files.len(), 34);
-    let fault = |file: &std::path::PathBuf| {
+    let failure = |file: &std::path::PathBuf| {
         let name = file.file_stem()?.to_str().filter(|name| *name != "weekly-repair")?;
         let mut scenario = read_json(file);
         if name == "many-changes-without-a-fault" {
-            // Its changes are over after 100 s.
+            // Its membership changes finish within 100 s.
             (scenario["duration"], scenario["sweep"]) = (json!("110s"), Json::Null);
         }
-        fault_of(&scenario, gaps.iter().find(|(of, _)| *of == name).map(|(_, gap)| *gap))
+        fault_of(&scenario, gaps.iter().find(|(gap_name, _)| *gap_name == name).map(|(_, gap)| *gap))
     };
-    let faults: Vec<String> = files.iter().filter_map(fault).collect();
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    let failures: Vec<String> = files.iter().filter_map(failure).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// The node is down from hour 73. After a day it is repaired on day 7. After four it misses that repair by an hour, and by
-/// day 14 the tombstones of days 3 and 4 are gone.
+/// The node goes down at hour 73. After a one-day outage it is repaired on day 7. After four days it misses that repair
+/// by an hour, and by day 14 the tombstones of days 3 and 4 are gone.
 #[test]
 fn a_weekly_repair_keeps_deletes_unless_a_node_misses_it() {
     let mut scenario = with(read_json("tests/data/stores/operations/weekly-repair.json"), "sweep", Json::Null);
@@ -70,9 +72,10 @@ fn ported_cassandra_dtests_and_riak_tests_pass_or_are_listed_as_modelling_gaps()
     let files = json_files("tests/data/stores/suites");
     let tests: Vec<Json> = files.iter().flat_map(|file| read_json(file).as_array().unwrap().clone()).collect();
     assert!(tests.len() >= 40);
-    let fault = |test: &Json| Some(format!("{}: {}", test["test"], fault_of(&test["scenario"], test["gap"].as_str())?));
-    let faults: Vec<String> = tests.iter().filter_map(fault).collect();
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    let failure =
+        |test: &Json| Some(format!("{}: {}", test["test"], fault_of(&test["scenario"], test["gap"].as_str())?));
+    let failures: Vec<String> = tests.iter().filter_map(failure).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
@@ -81,7 +84,11 @@ fn the_table_of_modelling_gaps_in_the_manual_is_current() {
     let (before, rest) = page.split_once("<!-- gaps -->\n").unwrap();
     let after = &rest[rest.find("<!-- end -->").unwrap()..];
     let page = format!("{before}<!-- gaps -->\n{}{after}", Store::table_of_gaps());
-    assert_golden("docs/reference/gaps.md", &page, "UPDATE_GOLDEN=1 cargo test stores::known_mismatches -- --include-ignored");
+    assert_golden(
+        "docs/reference/gaps.md",
+        &page,
+        "UPDATE_GOLDEN=1 cargo test stores::known_mismatches -- --include-ignored",
+    );
 }
 
 #[test]
@@ -91,7 +98,7 @@ fn a_modelling_gap_gets_a_notice_only_for_its_store_and_in_runs_that_reach_it() 
         let scenario = with(scenario, "cluster.replication.n.per_region", 3);
         open(&scenario).run().unwrap().notices().iter().filter(|notice| notice.starts_with("differs from")).count()
     };
-    // One is always about tablets.
+    // ScyllaDB always gets one notice, about tablets.
     assert_eq!(notices(json!("scylladb-6"), "each_quorum"), 2);
     assert_eq!(notices(json!("scylladb-6"), "quorum"), 1);
     assert_eq!(notices(json!("cassandra-5.0"), "each_quorum"), 0);

@@ -1,14 +1,14 @@
-//! Rules of the stores and their drivers that decide a latency.
+//! Tests store and driver rules that determine latency: hedging, timeouts, disk errors and read-before-write.
 
 use crate::common::measurement_files;
 
 fn metric(run: &str, name: &str) -> f64 {
-    let place = measurement_files();
-    place.ok(&format!("run {run} -o out"));
-    place.json("out/summary.json")["metrics"][name].as_f64().unwrap()
+    let folder = measurement_files();
+    folder.ok(&format!("run {run} -o out"));
+    folder.json("out/summary.json")["metrics"][name].as_f64().unwrap()
 }
 
-/// A hedge after 2 or 3 ms, a round trip of 0.5 ms each for it and for the client, and a read of up to 2 ms.
+/// Expects a hedge after 2 or 3 ms, 0.5 ms round trips for the hedge and the client, and a read of up to 2 ms.
 #[test]
 #[ignore = "slow"]
 fn scylladb_keeps_hedging_early_beside_a_slow_disk() {
@@ -44,17 +44,17 @@ fn import_names_the_timeout_that_it_assumes_for_clients() {
 
 #[test]
 fn a_disk_error_stops_the_node_with_best_effort_too() {
-    let place = measurement_files();
-    place.write("c.yaml", "num_tokens: 16\ndisk_failure_policy: best_effort\n");
-    place.exits("import c.yaml --rate 100/s -o x.json", 0, &["best_effort"]);
+    let folder = measurement_files();
+    folder.write("c.yaml", "num_tokens: 16\ndisk_failure_policy: best_effort\n");
+    folder.exits("import c.yaml --rate 100/s -o x.json", 0, &["best_effort"]);
     let fault =
         r#"--set script=[{"at":"6s","disk_error":{"nodes":"n1","on":"read"}}] --set expect=["get.success>99%"]"#;
     for store in ["cassandra-4.1", "scylladb-6"] {
-        place.ok(&format!("run x.json {fault} --set store={store} -o {store}"));
+        folder.ok(&format!("run x.json {fault} --set store={store} -o {store}"));
     }
 }
 
-/// The coordinator stores its copy first, so a put waits for two vnodes in turn. A read takes 5 ms, and a write 1 ms.
+/// The coordinator stores its copy first, so a put waits for two vnodes in sequence. A read takes 5 ms, a write 1 ms.
 #[test]
 fn riak_reads_the_old_object_before_it_writes() {
     for (set, ms) in [

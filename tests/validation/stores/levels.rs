@@ -1,4 +1,4 @@
-//! Consistency levels, pending replicas, and the way of a write to another region.
+//! Tests consistency levels, pending replicas, and how writes are relayed to another region.
 
 use dynamo_sim::check::Property;
 use dynamo_sim::check::assumptions::Guarantee;
@@ -42,10 +42,11 @@ fn level_one_crosses_to_another_region_and_local_one_does_not() {
 #[test]
 fn a_write_is_sent_to_a_remote_region_once_and_acknowledged_by_each_replica() {
     for (level, latency) in [("local_quorum", 2), ("quorum", 80), ("each_quorum", 81), ("all", 81)] {
-        let story = story(two_regions(), &[put("E1", level)]);
-        let crossings =
-            |from, to| story.sent.iter().filter(|sent| sent.from.starts_with(from) && sent.to.starts_with(to)).count();
-        assert_eq!((story.last(), crossings('E', 'W'), crossings('W', 'E')), (("ok", latency), 1, 3), "{level}");
+        let execution = story(two_regions(), &[put("E1", level)]);
+        let crossings = |from, to| {
+            execution.sent.iter().filter(|sent| sent.from.starts_with(from) && sent.to.starts_with(to)).count()
+        };
+        assert_eq!((execution.last(), crossings('E', 'W'), crossings('W', 'E')), (("ok", latency), 1, 3), "{level}");
     }
     let direct = with(two_regions(), "cluster.coordination.remote_writes", "direct");
     assert_eq!(story(direct, &[put("E1", "all")]).last(), ("ok", 80));
@@ -54,22 +55,23 @@ fn a_write_is_sent_to_a_remote_region_once_and_acknowledged_by_each_replica() {
 #[test]
 fn an_unresponsive_forwarding_replica_makes_its_whole_region_miss_the_write() {
     let write = |key: u32| with(put("E1", "quorum"), "put.key", format!("k{key}"));
-    let story = story(
+    let execution = story(
         with(with(two_regions(), "cluster.cpu", "0s"), "cluster.coordination.admission.limit", "unlimited"),
         &[silent("W1")].into_iter().chain((0..300).map(write)).collect::<Vec<_>>(),
     );
     let ended = |outcome: &str, ms: u64| {
-        let steps = story.end.steps.iter();
+        let steps = execution.end.steps.iter();
         steps
             .filter(|step| (step.outcome.unwrap().word(), step.latency.unwrap().0) == (outcome, ms * 1_000_000))
             .count() as u64
     };
     let (late, ok) = (ended("timeout", 2_000), ended("ok", 80));
     assert!(late + ok == 300 && (68..=132).contains(&late), "{late} and {ok}");
-    assert_eq!(story.stats("E1").hints_created, 3 * late + ok);
+    assert_eq!(execution.stats("E1").hints_created, 3 * late + ok);
 }
 
-/// P is alone in its rack, so it gains every range; it cannot get them, so it stays pending.
+/// Runs `operation` while P is joining. P is alone in its rack, so it gains every range. It is partitioned from the
+/// owners, so it stays pending.
 fn with_pending(faults: &[Json], operation: Json) -> Story {
     let in_rack = |name| json!({ "name": name, "rack": "a" });
     let (pending, coordinator) =

@@ -1,4 +1,4 @@
-//! Cleanups and replacements, ties of timestamps, and failure detection in the real stores.
+//! Tests cleanups, replacements, timestamp ties and failure detection in the store presets.
 
 use super::*;
 
@@ -6,10 +6,10 @@ use super::*;
 fn of_two_writes_with_one_timestamp_the_larger_bytes_or_the_delete_win() {
     let text = |value: &str| with(put("X", "all"), "put.value", value);
     let delete = json!({ "at": "1s", "client": "bob", "delete": { "key": "K", "via": "X", "w": "all" } });
-    for (one, other, winner) in [(text("b"), text("ab"), &["b"][..]), (text("b"), delete, &[])] {
-        for steps in [[one.clone(), other.clone()], [other, one]] {
-            let story = story(one_region(), &[&steps[..], &[with(get("X", "all"), "at", "2s")]].concat());
-            assert_eq!(story.read(), winner);
+    for (first, second, winner) in [(text("b"), text("ab"), &["b"][..]), (text("b"), delete, &[])] {
+        for steps in [[first.clone(), second.clone()], [second, first]] {
+            let execution = story(one_region(), &[&steps[..], &[with(get("X", "all"), "at", "2s")]].concat());
+            assert_eq!(execution.read(), winner);
         }
     }
 }
@@ -43,7 +43,8 @@ fn a_late_acknowledgement_does_not_mark_a_stopped_node_as_up() {
     assert_eq!(story(one_region(), &[write, stop, with(put("X", "all"), "at", "2s")]).last(), UNAVAILABLE);
 }
 
-/// One copy of 200 keys on two nodes, which a third joins. Returns the keys of each node, and the initial values lost.
+/// Adds a third node to two that hold 200 keys with one replica each. Returns the key count of each node and the number
+/// of lost initial values.
 fn after_join(transfer: Json, cleans_up: bool) -> (Vec<u64>, f64) {
     let reader = json!({ "name": "app", "operations": 1, "arrival": { "closed": {} }, "keys": { "uniform": { "count": 200 } }, "mix": { "get": 1 } });
     let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "60s", "clients": [reader],

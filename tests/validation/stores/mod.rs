@@ -1,5 +1,5 @@
-//! Cassandra, ScyllaDB and Riak: cases that follow from the rules in their source, reports of their users, and measured
-//! clusters of Garage and Riak.
+//! Tests the Cassandra, ScyllaDB and Riak presets against rules derived from the stores' source code and against user
+//! reports, and compares the simulator with measured Garage and Riak clusters.
 
 mod blocking_operations;
 mod cassandra_measured;
@@ -34,7 +34,8 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{config, folder, json_files};
 
-/// Regions east and west with three replicas each; E4 holds no data. Storage and clients take no time.
+/// Returns a scenario with regions east and west, each with three replicas. E4 holds no data. Storage and client links
+/// have zero latency.
 fn two_regions() -> Json {
     let node = |name: &str, region| json!({ "name": name, "region": region, "capacity": u8::from(name != "E4") });
     let (east, west) =
@@ -47,7 +48,7 @@ fn two_regions() -> Json {
     })
 }
 
-/// One region with the replicas A, B and C, and the coordinator X.
+/// Returns a single-region scenario with replicas A, B and C, and coordinator X.
 fn one_region() -> Json {
     json!({
         "version": 1, "store": "cassandra-4.1", "settle": "6s",
@@ -57,12 +58,12 @@ fn one_region() -> Json {
     })
 }
 
-/// From the start these nodes are down, and all others know.
+/// Returns a step that crashes `nodes` at time zero and notifies all other nodes.
 fn down(nodes: &[&str]) -> Json {
     json!({ "at": "0s", "crash": { "nodes": nodes, "announced": true } })
 }
 
-/// From the start a node is dead, and nobody has convicted it yet.
+/// Returns a step that crashes `node` at time zero, leaving the others to detect it.
 fn silent(node: &str) -> Json {
     json!({ "at": "0s", "crash": { "nodes": node } })
 }
@@ -75,20 +76,20 @@ fn put(via: &str, w: impl Into<Json>) -> Json {
     json!({ "at": "1s", "client": "ann", "put": { "key": "K", "value": "new", "via": via, "w": w.into(), "timeout": "never" } })
 }
 
-/// The value with another at a path of fields.
+/// Returns `value` with the field at the dotted `path` set to `new`.
 fn with(mut value: Json, path: &str, new: impl Into<Json>) -> Json {
     *path.split('.').fold(&mut value, |value, field| &mut value[field]) = new.into();
     value
 }
 
-/// The events of one kind that `trace` prints for a scenario.
+/// Returns the events of one kind that `trace` prints for a scenario.
 fn traced_events(scenario: &Json, kind: &str) -> Vec<Json> {
     let trace =
         folder(&[("s.json", &scenario.to_string())]).ok(&format!("trace s.json --format json --all --kind {kind}"));
     trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// The time of a traced event.
+/// Returns the time of a traced event, in seconds.
 fn seconds(event: &Json) -> f64 {
     event["at_ms"].as_f64().unwrap() / 1e3
 }
@@ -122,7 +123,7 @@ impl Observer for Wire<'_> {
     }
 }
 
-/// A run with its messages, but for gossip and heartbeats.
+/// A finished run and the messages it sent, excluding gossip and heartbeats.
 struct Story {
     end: RunEnd,
     names: Vec<String>,
@@ -139,13 +140,13 @@ fn story(scenario: Json, steps: &[Json]) -> Story {
 }
 
 impl Story {
-    /// The outcome of the last operation, and its latency in whole milliseconds.
+    /// Returns the outcome of the last operation and its latency in whole milliseconds.
     fn last(&self) -> (&'static str, u64) {
         let last = self.end.steps.iter().rfind(|step| step.outcome.is_some()).expect("an operation has ended");
         (last.outcome.unwrap().word(), last.latency.unwrap().0 / 1_000_000)
     }
 
-    /// What the last operation has read.
+    /// Returns the values read by the last operation.
     fn read(&self) -> &[String] {
         &self.end.steps.iter().rfind(|step| step.outcome.is_some()).expect("an operation has ended").values
     }

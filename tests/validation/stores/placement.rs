@@ -1,11 +1,11 @@
-//! Copies for each region, by the rule of `NetworkTopologyStrategy`.
+//! Tests per-region replica placement against the rule of `NetworkTopologyStrategy`.
 
 use dynamo_sim::kernel::ids::SegmentId;
 use dynamo_sim::ring::shares_any;
 
 use super::*;
 
-/// Nodes A, B, … in ring order, with one range each and in the racks that the letters name.
+/// Returns a scenario with nodes A, B, … in ring order and one range each. Each letter of `racks` is one node's rack.
 fn ring(racks: &str, copies: u32) -> Json {
     let names: Vec<String> = ('A'..).take(racks.len()).map(String::from).collect();
     let nodes = names.iter().zip(racks.chars()).map(|(name, rack)| json!({ "name": name, "rack": rack.to_string() }));
@@ -50,7 +50,7 @@ fn levels_use_the_configured_replication_factor_even_with_fewer_nodes() {
 #[test]
 fn a_region_with_few_nodes_does_not_borrow_those_of_another() {
     let uneven = with(two_regions(), "cluster.replication.n.per_region", json!({ "east": 1, "west": 4 }));
-    let story = story(uneven, &[put("E1", "quorum")]);
-    assert_eq!(story.end.stored_keys, [1, 0, 0, 0, 1, 1, 1]);
-    assert!(["E2", "E3"].iter().all(|node| story.stats(node).writes == 0));
+    let execution = story(uneven, &[put("E1", "quorum")]);
+    assert_eq!(execution.end.stored_keys, [1, 0, 0, 0, 1, 1, 1]);
+    assert!(["E2", "E3"].iter().all(|node| execution.stats(node).writes == 0));
 }

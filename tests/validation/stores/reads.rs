@@ -1,16 +1,16 @@
-//! Reads that ask only as many replicas as they need: digests, the second round, speculative retry.
+//! Tests reads that query only as many replicas as they need: digests, the second round and speculative retry.
 
 use dynamo_sim_core::node::message::ReadPart;
 
 use super::*;
 
-/// The replicas that were asked for a part.
-fn asked(story: &Story, wanted: ReadPart) -> Vec<&str> {
+/// Returns the replicas that were asked for the given part (data or digest).
+fn asked(execution: &Story, wanted: ReadPart) -> Vec<&str> {
     let is_for = |sent: &&Sent| matches!(sent.message, Message::Read { part, .. } if part == wanted);
-    story.sent.iter().filter(is_for).map(|sent| &sent.to[..]).collect()
+    execution.sent.iter().filter(is_for).map(|sent| &sent.to[..]).collect()
 }
 
-/// A write that only one replica gets, and leaves no hints.
+/// Runs `read` after a write that reaches only `replica` and leaves no hints.
 fn written_to(replica: &str, read: Json, scenario: Json) -> Story {
     let write = with(with(put("X", "one"), "put.reaches", [replica]), "at", "0s");
     story(with(scenario, "cluster.hints", "off"), &[write, read])
@@ -18,18 +18,18 @@ fn written_to(replica: &str, read: Json, scenario: Json) -> Story {
 
 #[test]
 fn a_quorum_read_asks_one_replica_for_the_value_and_one_for_a_digest() {
-    let story = story(one_region(), &[get("X", "quorum")]);
+    let execution = story(one_region(), &[get("X", "quorum")]);
     assert_eq!(
-        (story.last(), asked(&story, ReadPart::Data), asked(&story, ReadPart::Digest)),
+        (execution.last(), asked(&execution, ReadPart::Data), asked(&execution, ReadPart::Digest)),
         (("ok", 2), vec!["A"], vec!["B"])
     );
-    let digest = story.between_nodes().find(|sent| sent.from == "B").unwrap();
+    let digest = execution.between_nodes().find(|sent| sent.from == "B").unwrap();
     assert_eq!(digest.message.bytes(), 48 + 16);
 }
 
 #[test]
 fn differing_digests_cost_a_second_round_and_a_blocking_repair_a_third() {
-    let messages = |story: &Story| story.between_nodes().filter(|sent| sent.at.0 >= 1_000_000_000).count();
+    let messages = |execution: &Story| execution.between_nodes().filter(|sent| sent.at.0 >= 1_000_000_000).count();
     let blocking = written_to("A", get("X", "quorum"), one_region());
     assert_eq!((blocking.last(), messages(&blocking), blocking.read()), (("ok", 6), 10, &["new".to_string()][..]));
     assert_eq!(blocking.receivers(Leg::ReadRepair), ["B", "X"]);
@@ -45,11 +45,11 @@ fn a_newer_digest_is_not_outvoted_by_the_value() {
 #[test]
 fn the_second_read_round_after_a_digest_mismatch_draws_new_network_delays() {
     let jitter = with(one_region(), "network.within_region", json!({ "exponential": { "mean": "1ms" } }));
-    let story = written_to("A", get("X", "quorum"), jitter);
-    let times = |leg| story.sent.iter().filter(move |sent| sent.leg == leg && (sent.from == "A" || sent.to == "A"));
-    let ways: Vec<u64> =
+    let execution = written_to("A", get("X", "quorum"), jitter);
+    let times = |leg| execution.sent.iter().filter(move |sent| sent.leg == leg && (sent.from == "A" || sent.to == "A"));
+    let delays: Vec<u64> =
         times(Leg::ReadRequest).zip(times(Leg::ReadResponse)).map(|(to, from)| from.at.0 - to.at.0).collect();
-    assert!(ways.len() == 2 && ways[0] != ways[1], "{ways:?}");
+    assert!(delays.len() == 2 && delays[0] != delays[1], "{delays:?}");
 }
 
 #[test]
@@ -58,33 +58,35 @@ fn repeated_reads_at_one_stay_stale_and_repair_nothing() {
         |second: u32| with(with(get("X", "one"), "at", format!("{second}s")), "expect", json!({ "values": ["old"] }));
     let write = with(with(put("X", "one"), "put.reaches", ["B", "C"]), "at", "0s");
     let in_order = with(with(one_region(), "cluster.hints", "off"), "cluster.reads.order", "nearest");
-    let story = story(in_order, &[write, again(1), again(2), again(3)]);
-    assert_eq!((story.receivers(Leg::ReadRequest), story.receivers(Leg::ReadRepair)), (vec!["A"; 3], vec![]));
+    let execution = story(in_order, &[write, again(1), again(2), again(3)]);
+    assert_eq!((execution.receivers(Leg::ReadRequest), execution.receivers(Leg::ReadRepair)), (vec!["A"; 3], vec![]));
 }
 
 #[test]
 fn speculative_retry_bounds_the_wait_for_a_silent_replica() {
     for (hedge, outcome) in [("10ms", ("ok", 12)), ("never", ("timeout", 5_000)), ("99p", ("ok", 2_502))] {
         for dead in ["A", "B"] {
-            let story = story(with(one_region(), "cluster.reads.hedge", hedge), &[silent(dead), get("X", "quorum")]);
-            assert_eq!(story.last(), outcome, "{hedge} without {dead}");
-            // It asks for the value only if that has not come.
-            assert_eq!(asked(&story, ReadPart::Data).contains(&"C"), hedge != "never" && dead == "A");
+            let execution =
+                story(with(one_region(), "cluster.reads.hedge", hedge), &[silent(dead), get("X", "quorum")]);
+            assert_eq!(execution.last(), outcome, "{hedge} without {dead}");
+            // The retry requests the value only if it has not arrived yet.
+            assert_eq!(asked(&execution, ReadPart::Data).contains(&"C"), hedge != "never" && dead == "A");
         }
     }
 }
 
 #[test]
 fn each_quorum_never_retries_speculatively() {
-    let story = story(with(two_regions(), "cluster.reads.hedge", "10ms"), &[silent("W1"), get("E1", "each_quorum")]);
-    assert_eq!(story.last(), ("timeout", 5_000));
+    let execution =
+        story(with(two_regions(), "cluster.reads.hedge", "10ms"), &[silent("W1"), get("E1", "each_quorum")]);
+    assert_eq!(execution.last(), ("timeout", 5_000));
 }
 
 #[test]
 fn speculative_retry_always_asks_one_extra_replica_at_the_start() {
     let parts = |level| {
-        let story = story(with(one_region(), "cluster.reads.hedge", "always"), &[get("X", level)]);
-        [ReadPart::Data, ReadPart::Digest].map(|part| asked(&story, part).len())
+        let execution = story(with(one_region(), "cluster.reads.hedge", "always"), &[get("X", level)]);
+        [ReadPart::Data, ReadPart::Digest].map(|part| asked(&execution, part).len())
     };
     assert_eq!((parts("one"), parts("quorum")), ([2, 0], [1, 2]));
 }
@@ -100,11 +102,11 @@ fn a_read_asks_the_configured_number_of_replicas_but_at_least_its_level() {
 #[test]
 fn replicas_are_asked_in_list_nearest_or_random_order_as_configured() {
     let firsts = |order: &str| {
-        let story = story(
+        let execution = story(
             with(two_regions(), "cluster.reads", json!({ "order": order, "hedge": "never" })),
             &vec![get("W3", "one"); 60],
         );
-        story.names.iter().filter(|node| story.stats(node).reads > 0).cloned().collect::<Vec<_>>().join(" ")
+        execution.names.iter().filter(|node| execution.stats(node).reads > 0).cloned().collect::<Vec<_>>().join(" ")
     };
     assert_eq!(["list", "nearest", "random"].map(firsts), ["E1", "W3", "E1 E2 E3 W1 W2 W3"]);
 }
@@ -113,8 +115,8 @@ fn replicas_are_asked_in_list_nearest_or_random_order_as_configured() {
 fn the_dynamic_snitch_moves_reads_away_from_a_slow_replica() {
     let slow = json!({ "at": "0s", "slow": { "nodes": "A", "network": 10 } });
     let reads = (0..20).map(|number| with(get("X", "one"), "at", format!("{}ms", 1_000 + 200 * number)));
-    let story = story(one_region(), &[slow].into_iter().chain(reads).collect::<Vec<_>>());
-    assert_eq!((story.stats("A").reads, story.last()), (1, ("ok", 2)));
+    let execution = story(one_region(), &[slow].into_iter().chain(reads).collect::<Vec<_>>());
+    assert_eq!((execution.stats("A").reads, execution.last()), (1, ("ok", 2)));
 }
 
 #[test]
@@ -138,7 +140,7 @@ fn the_next_replica_is_asked_after_the_peer_timeout_and_gets_its_own_timeout() {
     assert_eq!(story(hedged, &[silent("A"), silent("B"), get("X", "one")]).last(), ("ok", 192));
 }
 
-/// A answers in 20 ms. B answers in 2 ms, but as a speculative retry after 15 ms, and 20 is less than twice 17.
+/// A responds in 20 ms. B responds in 2 ms, but as a speculative retry after 15 ms, and 20 is less than twice 17.
 #[test]
 fn cassandra_stays_with_a_slow_replica_while_the_other_only_answers_retries() {
     let slow = json!({ "at": "0s", "slow": { "nodes": "A", "network": 10 } });
@@ -148,7 +150,7 @@ fn cassandra_stays_with_a_slow_replica_while_the_other_only_answers_retries() {
     assert_eq!(story(with(scenario, "cluster.reads.order.latency.from_start", false), &steps).last(), ("ok", 2));
 }
 
-/// B has given K up to D, which X does not know. B is still the first replica of L.
+/// B has handed K over to D, which X does not know. B is still the first replica of L.
 #[test]
 fn a_former_owner_that_refuses_a_read_is_not_scored_as_timed_out() {
     let scenario = json!({ "version": 1,
@@ -171,10 +173,10 @@ fn with_two_regions_the_snitch_prefers_the_faster_local_replica_however_little_f
         "name": "app", "arrival": { "open": { "rate": "100/s" } }, "mix": { "get": 1 }, "r": "local_quorum",
         "routing": { "load_balancer": { "among": ["E1"] } }
     }]);
-    let story = story(scenario, &[json!({ "at": "0s", "slow": { "nodes": "E2", "storage": 1.2 } })]);
-    let later = story.sent.iter().filter(|sent| sent.leg == Leg::ReadRequest && sent.at.0 > 1_000_000_000);
-    let asked: Vec<_> = later.map(|sent| &sent.to[..]).collect();
-    assert!(asked.len() > 150 && asked.iter().filter(|node| **node == "E2").count() < 10, "{asked:?}");
+    let execution = story(scenario, &[json!({ "at": "0s", "slow": { "nodes": "E2", "storage": 1.2 } })]);
+    let later = execution.sent.iter().filter(|sent| sent.leg == Leg::ReadRequest && sent.at.0 > 1_000_000_000);
+    let receivers: Vec<_> = later.map(|sent| &sent.to[..]).collect();
+    assert!(receivers.len() > 150 && receivers.iter().filter(|node| **node == "E2").count() < 10, "{receivers:?}");
 }
 
 /// ScyllaDB rounds its decayed counts down. At 20 reads a second, each node's histogram then forgets the tail within a

@@ -1,8 +1,8 @@
-//! Riak: answers of primaries, "not found", the reaping of tombstones, and the kinds of buckets.
+//! Tests the Riak preset: primary quorums, "not found" responses, tombstone reaping and bucket types.
 
 use super::*;
 
-/// The primaries of K are A, B and C, its fallbacks D and E. X coordinates.
+/// Returns a scenario in which K has primaries A, B and C, and fallbacks D and E. X coordinates.
 fn riak() -> Json {
     let owners = ["A", "B", "C", "D", "E"];
     let nodes = json!(["A", "B", "C", "D", "E", { "name": "X", "capacity": 0 }]);
@@ -19,12 +19,12 @@ fn and_of_primaries(count: u32) -> Json {
 fn fallbacks_answer_not_found_unless_primaries_are_required() {
     let late_primary = |r: Json| with(get("X", r), "get.legs", json!({ "read_response": { "C": "9ms" } }));
     assert_eq!(story(riak(), &[down(&["A", "B"]), late_primary(and_of_primaries(2))]).last(), UNAVAILABLE);
-    let of_fallbacks = story(riak(), &[down(&["A", "B"]), late_primary(json!(2))]);
-    assert_eq!((of_fallbacks.last(), of_fallbacks.read().len()), (("ok", 2), 0));
+    let from_fallbacks = story(riak(), &[down(&["A", "B"]), late_primary(json!(2))]);
+    assert_eq!((from_fallbacks.last(), from_fallbacks.read().len()), (("ok", 2), 0));
     assert_eq!(story(riak(), &[down(&["A", "B"]), late_primary(and_of_primaries(1))]).read(), ["old"]);
 }
 
-/// A, B and C answer in this order, and only one has the value.
+/// Reads K when only `holder` has the value. A, B and C respond in that order.
 fn only_at(holder: &str, r: u32, not_found: &str) -> Story {
     let others: Vec<&str> = ["A", "B", "C"].into_iter().filter(|node| *node != holder).collect();
     let read = with(get("X", r), "get.legs", json!({ "read_response": { "A": "1ms", "B": "2ms", "C": "3ms" } }));
@@ -37,15 +37,15 @@ fn only_at(holder: &str, r: u32, not_found: &str) -> Story {
 #[test]
 fn not_found_counts_towards_r_is_ignored_or_needs_a_majority_as_configured() {
     for (not_found, latency, values) in [("counts", 2, 0), ("waits", 4, 1), ("majority", 3, 0)] {
-        let story = only_at("C", 1, not_found);
-        assert_eq!((story.last(), story.read().len()), (("ok", latency), values), "{not_found}");
+        let execution = only_at("C", 1, not_found);
+        assert_eq!((execution.last(), execution.read().len()), (("ok", latency), values), "{not_found}");
     }
 }
 
 #[test]
 fn a_read_at_r_2_that_finds_one_value_fails_but_still_repairs() {
-    let story = only_at("A", 2, "waits");
-    assert_eq!((story.last(), &story.end.stored_keys[..3]), (("too_few_replicas", 4), &[1, 1, 1][..]));
+    let execution = only_at("A", 2, "waits");
+    assert_eq!((execution.last(), &execution.end.stored_keys[..3]), (("too_few_replicas", 4), &[1, 1, 1][..]));
 }
 
 #[test]
@@ -128,12 +128,12 @@ fn a_put_goes_to_the_replica_that_answers_the_poll() {
     let scenario = with(with(riak(), "cluster.coordination", Json::Null), "cluster.detector", Json::Null);
     for paused in [["A", "B"], ["A", "C"], ["B", "C"]] {
         let pause = json!({ "at": "0s", "pause": { "nodes": paused } });
-        // A poll, its answer, and the forwarded put.
+        // One hop each for the poll, its response and the forwarded put.
         assert_eq!(story(scenario.clone(), &[pause, put("X", 1)]).last(), ("ok", 3));
     }
 }
 
-/// The second life of the key knows nothing of the first, whose tombstone has gone.
+/// The recreated key has no causal link to the original, whose tombstone has been reaped.
 #[test]
 fn a_key_that_was_deleted_twice_is_not_stale() {
     let delete = json!({ "client": "ann", "delete": { "key": "K", "via": "A" } });
@@ -152,14 +152,14 @@ fn a_stale_replica_gets_all_its_missing_siblings_in_one_repair() {
             "read_repair": { "mode": mode } });
         let write = |client: &str| with(with(put("A", 3), "client", client), "put.value", client);
         let wipe = json!({ "at": "2s", "wipe": { "nodes": "C" } });
-        let story = story(scenario, &[write("x"), write("y"), write("z"), wipe, with(get("A", 3), "at", "3s")]);
-        let repairs = story.sent.iter().map(|sent| sent.message.repaired().len()).filter(|versions| *versions > 0);
-        assert_eq!((repairs.collect::<Vec<_>>(), story.stats("A").repairs_sent), (vec![3], 1), "{mode}");
-        assert_eq!(story.last(), ("ok", latency), "{mode}");
+        let execution = story(scenario, &[write("x"), write("y"), write("z"), wipe, with(get("A", 3), "at", "3s")]);
+        let repairs = execution.sent.iter().map(|sent| sent.message.repaired().len()).filter(|versions| *versions > 0);
+        assert_eq!((repairs.collect::<Vec<_>>(), execution.stats("A").repairs_sent), (vec![3], 1), "{mode}");
+        assert_eq!(execution.last(), ("ok", latency), "{mode}");
     }
 }
 
-/// A vnode keeps the last arrival (`prepare_blind_put`), which is not modelled. `allow_mult: false` is.
+/// A real vnode keeps the last write to arrive (`prepare_blind_put`), which is not modelled. `allow_mult: false` is.
 #[test]
 fn last_write_wins_is_reported_as_a_gap() {
     let is_reported = |versioning: &str| {

@@ -1,9 +1,9 @@
-//! Joins that are issued at a node outside the ring, which has to find the ring through a seed.
+//! Tests joins issued at a node outside the ring, which must discover the ring through a seed node.
 
 use super::*;
 use crate::common::{Invocation, run_text};
 
-/// Four members, the first of which is the seed, and two spares.
+/// Returns a scenario with four members, the first of which is the seed, and two spares.
 fn cluster_of(store: Json, steps: &[Json]) -> Json {
     json!({ "version": 2, "store": store, "duration": "200s", "settle": "0s", "cluster": { "nodes": 4, "spares": 2 },
         "clients": [{ "rate": "5/s", "keys": 200, "mix": { "get": 1 } }], "script": steps })
@@ -17,7 +17,7 @@ fn run(store: Json, steps: &[Json]) -> Invocation {
     run_text(&cluster_of(store, steps).to_string(), &[])
 }
 
-/// The times at which the join of n5 is announced.
+/// Returns the times at which the join of n5 is announced, in seconds.
 fn announcements(scenario: &Json) -> Vec<f64> {
     let is_join = |event: &&Json| event["text"].as_str().unwrap().starts_with("announces: n5 joins");
     traced_events(scenario, "membership").iter().filter(is_join).map(seconds).collect()
@@ -36,7 +36,7 @@ fn a_join_via_a_spare_moves_the_same_data_as_one_via_the_seed() {
     }
 }
 
-/// Cassandra tries every 5 s for 60 s, and ScyllaDB every second without a limit.
+/// Cassandra retries every 5 s for 60 s, and ScyllaDB every second indefinitely.
 #[test]
 fn a_joining_node_waits_for_an_unreachable_seed() {
     for (kind, target) in [("pause", json!("n1")), ("cut", json!([["n1"], ["n5"]]))] {
@@ -85,7 +85,7 @@ fn the_trace_names_a_replacement_that_is_announced_after_its_wait() {
     assert!(seconds(announcement) == 70.0 && news.contains("n2") && news.contains("n5"), "{announcement}");
 }
 
-/// The retry at 20 s falls on the instant of the seed's restart, when the seed still suspects all members.
+/// The retry at 20 s coincides with the seed's restart, when the seed still suspects all members.
 #[test]
 fn a_seed_that_has_just_restarted_does_not_refuse_the_join() {
     let crash = json!({ "at": "9s", "for": "11s", "crash": "n1" });

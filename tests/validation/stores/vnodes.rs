@@ -1,4 +1,4 @@
-//! Riak's ring: its claim, preference lists that repeat a node, and fallbacks that share one.
+//! Tests Riak's ring: the claim algorithm, preference lists that repeat a node, and fallbacks that share a node.
 
 use dynamo_sim::kernel::ids::{NodeId, SegmentId};
 use dynamo_sim::ring::Ring;
@@ -12,14 +12,14 @@ pub struct Change {
 }
 
 fn owners(ring: &Ring) -> Vec<u32> {
-    (0..ring.segments()).map(|at| ring.primary(SegmentId(at)).0).collect()
+    (0..ring.segments()).map(|segment| ring.primary(SegmentId(segment)).0).collect()
 }
 
 fn lists_with_a_node_twice(ring: &Ring) -> usize {
-    (0..ring.segments()).filter(|&at| ring.replicas_of(SegmentId(at), 3).len() < 3).count()
+    (0..ring.segments()).filter(|&segment| ring.replicas_of(SegmentId(segment), 3).len() < 3).count()
 }
 
-/// The ring of so many nodes, what a join makes of it, and what the leave of the last node does.
+/// Returns a ring of `nodes` nodes, and the changes caused by a join and by the last node leaving.
 pub fn changes(nodes: u32, partitions: u32) -> (Ring, [Change; 2]) {
     let cluster = json!({ "nodes": nodes, "spares": 1, "ring": { "equal_partitions": { "partitions": partitions } } });
     let config =
@@ -42,12 +42,12 @@ fn the_claim_algorithm_matches_the_recorded_output_of_riak() {
         format!("64,{nodes},{},{join},{leave}", lists_with_a_node_twice(&ring))
     };
     let lines: Vec<&str> = recorded.lines().skip(1).collect();
-    assert_eq!(lines.iter().map(|it| line(it)).collect::<Vec<_>>(), lines);
+    assert_eq!(lines.iter().map(|row| line(row)).collect::<Vec<_>>(), lines);
 
-    let written = |ring: &Ring| owners(ring).iter().map(|owner| (owner + 1).to_string()).collect::<String>();
+    let format_ring = |ring: &Ring| owners(ring).iter().map(|owner| (owner + 1).to_string()).collect::<String>();
     let timings = read("tests/data/riak/real/timings.csv");
-    assert!(timings.contains(&format!("join.1,ring,{}", written(&changes(4, 64).1[0].ring))));
-    assert!(timings.contains(&format!("leave.1,ring,{}", written(&changes(5, 64).1[1].ring))));
+    assert!(timings.contains(&format!("join.1,ring,{}", format_ring(&changes(4, 64).1[0].ring))));
+    assert!(timings.contains(&format!("leave.1,ring,{}", format_ring(&changes(5, 64).1[1].ring))));
 }
 
 #[test]
@@ -63,7 +63,8 @@ fn larger_rings_keep_three_copies_apart_and_give_each_node_its_share() {
     }
 }
 
-/// Each of 32 nodes has 16 partitions. All but the leaver's six neighbours can take its own, so none needs to take two.
+/// Each of 32 nodes has 16 partitions. Any node except the leaver's six neighbours can take one of its partitions, so
+/// none needs to take two.
 #[test]
 fn a_leave_spreads_its_partitions_over_the_emptiest_nodes() {
     let (_, [_, leave]) = changes(32, 512);
@@ -81,7 +82,7 @@ fn a_leave_from_five_nodes_moves_two_fifths_of_the_copies() {
     assert!((0.35..0.42).contains(&run.metric("movement.share").unwrap()));
 }
 
-/// K lies in the first of these partitions.
+/// Returns a Riak scenario with the given partition owners. K is in the first partition.
 fn ring_of(owners: &[&str]) -> Json {
     with(with(with(one_region(), "store", "riak-3"), "cluster.ring.owners", owners), "cluster.detector", "perfect")
 }
@@ -109,13 +110,13 @@ fn a_duplicated_answer_does_not_count_for_another_vnode() {
 #[test]
 fn fallback_vnodes_on_a_primarys_node_start_empty_and_keep_hints() {
     let alone = |step| story(ring_of(&["A", "B", "C"].repeat(3)), &[down(&["B", "C"]), step]);
-    let (of_two, of_all) = (alone(get("X", 2)), alone(get("X", 3)));
-    assert_eq!((of_two.last(), of_two.read().len(), of_all.read()), (("ok", 2), 0, &["old".to_string()][..]));
+    let (read_two, read_all) = (alone(get("X", 2)), alone(get("X", 3)));
+    assert_eq!((read_two.last(), read_two.read().len(), read_all.read()), (("ok", 2), 0, &["old".to_string()][..]));
     let written = alone(put("A", 3));
     assert_eq!((written.last(), written.stats("A").hints_created), (("ok", 0), 2));
 }
 
-/// Half of the lists of three nodes have a node twice, and each pair of nodes has such lists.
+/// With three nodes, half of the preference lists contain a node twice, and every pair of nodes shares such lists.
 #[test]
 fn durability_and_availability_estimates_treat_vnodes_of_one_machine_as_failing_together() {
     let scenario = json!({ "version": 1, "store": "riak-3", "cluster": { "nodes": 3 } });
@@ -125,10 +126,10 @@ fn durability_and_availability_estimates_treat_vnodes_of_one_machine_as_failing_
     let is_near = |risk: Option<dynamo_sim::Risk>, expected: f64| {
         assert!((risk.unwrap().value / expected - 1.0).abs() < 0.05, "{risk:?}")
     };
-    // A machine is down for q = 1/1,000 of the time, and takes the quorum of those lists with it: q/2.
+    // A machine is down for q = 1/1,000 of the time, and the lists that contain it twice lose their quorum: q/2.
     let outages = nines(json!({ "machine": { "mtbf": "999h", "back_after": "1h" } }));
     is_near(outages.settings().next().unwrap().reads_without_quorum(), 5e-4);
-    // Any second disk within a day of the first: 3λ × 2λ × 1 d.
+    // Any second disk fails within a day of the first: 3λ × 2λ × 1 d.
     let disks = nines(json!({ "disk": { "afr": 0.02, "replaced_after": "1d" } }));
     is_near(disks.settings().next().unwrap().any_loss(), 6.0 * 0.02 * 0.02 / 365.0);
 }

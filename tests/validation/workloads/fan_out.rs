@@ -1,4 +1,4 @@
-//! Reads of several keys. Tolerances are about three standard errors.
+//! Tests multi-key reads (`fan_out`). Tolerances are about three standard errors.
 
 use super::*;
 use crate::common::folder;
@@ -27,7 +27,7 @@ fn a_rare_slow_read_dominates_a_multi_get_of_a_hundred_keys() {
 
 #[test]
 fn the_gets_of_a_multi_get_queue_as_one_job() {
-    // M/G/1 with an Erlang time: 4 + 0.125 × 20 / (2 × 0.5).
+    // M/G/1 with Erlang service time: 4 + 0.125 × 20 / (2 × 0.5).
     let run = passed(ideal(&[(FAN_OUT, "4"), EXPONENTIAL, (WORKERS, "1"), (RATE, "125/s"), ("duration", "250s")]));
     assert_close(&run, "multi_get.latency.mean", 6.5, 0.035);
 }

@@ -1,4 +1,4 @@
-//! YCSB's scrambled Zipfian.
+//! Tests the scrambled Zipfian key distribution against YCSB's.
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::kernel::time::SimTime;
@@ -30,10 +30,11 @@ fn the_hottest_keys_have_the_numbers_and_shares_of_ycsb() {
         let set = [("clients.u.keys", keys.as_str()), ("clients.u.scrambled", "true"), (RATE, "5000/s")];
         let mut counts = KeyCounts(vec![0.0; count as usize]);
         dynamo_sim::cluster::run(&config(IDEAL, &set, 1), &mut [&mut counts]);
-        let all: f64 = counts.0.iter().sum();
+        let operations: f64 = counts.0.iter().sum();
         for (hash, weight) in hashes.into_iter().zip([1.0, second]) {
-            let (seen, expected) = (counts.0[(hash % count) as usize], all * (weight / total + 1.0 / count as f64));
-            assert!((seen - expected).abs() < 3.5 * expected.sqrt(), "{seen} of {all}, expected {expected}");
+            let (seen, expected) =
+                (counts.0[(hash % count) as usize], operations * (weight / total + 1.0 / count as f64));
+            assert!((seen - expected).abs() < 3.5 * expected.sqrt(), "{seen} of {operations}, expected {expected}");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! YCSB's keys, multi-gets, large values and refused updates against closed forms and other simulators.
+//! Checks YCSB key distributions, multi-gets, large values and refused updates against closed forms and other
+//! simulators.
 
 mod fan_out;
 mod keys;
@@ -10,7 +11,7 @@ use dynamo_sim::{Run, Scenario, Status};
 
 use crate::common::{Set, root};
 
-/// Gets from one node, on which nothing takes time or times out.
+/// A scenario of gets from a single node, with no delays and no timeouts.
 const IDEAL: &str = r#"{ "version": 1, "duration": "10s", "measure": { "judge": false },
   "cluster": { "nodes": 1, "replication": { "n": 1, "r": 1, "w": 1, "quorum": "strict" }, "versioning": "dotted",
     "coordination": { "timeout": "never", "peer_timeout": "never" }, "read_repair": "off", "anti_entropy": "off",
@@ -20,7 +21,7 @@ const IDEAL: &str = r#"{ "version": 1, "duration": "10s", "measure": { "judge": 
 const RATE: &str = "clients.u.arrival.open.rate";
 const READ: &str = "cluster.storage.read";
 const WORKERS: &str = "cluster.storage.workers";
-/// Makes the judge and the auditor watch a run.
+/// Overrides that enable the checker and the auditor.
 const CHECKED: [(&str, &str); 2] = [("measure.judge", "true"), ("expect", r#"[{ "property": "all" }]"#)];
 
 fn with(scenario: Scenario, set: Set<'_>) -> Scenario {
@@ -42,7 +43,7 @@ fn passed(scenario: Scenario) -> Run {
     run
 }
 
-/// `tolerance` is a share of the expected value.
+/// Asserts that a metric is within the relative `tolerance` of `expected`.
 #[track_caller]
 fn assert_close(run: &Run, metric: &str, expected: f64, tolerance: f64) {
     let value = run.metric(metric).expect(metric);

@@ -1,4 +1,4 @@
-//! The scenarios of `docs/methods/published.md`, whose expectations have the values of formulas and other simulators.
+//! Runs the scenarios of `docs/methods/published.md`, whose expected values come from formulas and other simulators.
 
 use super::*;
 use crate::common::load_text;

@@ -1,8 +1,8 @@
-//! An update whose put is refused begins again at its get.
+//! Tests that an update whose put is refused restarts from its get.
 
 use super::*;
 
-/// Four sessions update one key in lockstep. A round takes 4 ms, and has one winner.
+/// Returns a scenario in which four sessions update one key in lockstep. Each round takes 4 ms and has one winner.
 fn four(retries: &str) -> Scenario {
     let set = [
         ("cluster.coordination.conflicts", "refused"),
@@ -24,7 +24,7 @@ fn a_retried_update_reads_again_and_counts_as_one_operation() {
         (r#""times": 3"#, [4.0, 1.0, 10.0, 10.0, 2.5, 16.0]),
         (r#""times": 1"#, [4.0, 0.5, 7.0, 7.0, 1.75, 8.0]),
         (r#""times": 3, "backoff": { "base": "10ms", "jitter": "none" }"#, [4.0, 1.0, 10.0, 10.0, 2.5, 86.0]),
-        // The requests of a restart earn no tokens.
+        // The requests of a restarted update earn no retry budget tokens.
         (r#""times": 3, "budget": { "ratio": 1, "burst": 2 }"#, [4.0, 0.5, 6.0, 6.0, 1.5, 8.0]),
     ] {
         let run = passed(four(retries));

@@ -1,4 +1,4 @@
-//! Values take time by their size where a disk has a throughput.
+//! Tests that storage time grows with value size when the disk has limited throughput.
 
 use super::*;
 
@@ -7,7 +7,7 @@ const SIZE: &str = "clients.u.value_size";
 
 #[test]
 fn a_disk_serves_no_more_bytes_than_its_throughput() {
-    // One worker is held for 10 ms and 100 µs; with more, only the pipe limits.
+    // A read occupies a single worker for 10 ms plus 100 µs. With more workers, only disk throughput limits the rate.
     for (workers, rate) in [("1", 99.0), ("8", 100.0), ("unlimited", 100.0)] {
         let run = passed(with(file("tests/data/workloads/large-values.json"), &[(WORKERS, workers)]));
         assert_close(&run, "get.throughput", rate, 0.002);
@@ -29,7 +29,7 @@ fn mixed_sizes_queue_as_in_m_g_1_at_every_replica() {
     }
 }
 
-/// Three operations on one key of 1 MB, far apart.
+/// Runs three widely spaced operations on one key with a 1 MB value.
 fn three(set: Set<'_>) -> Run {
     let group = [
         ("clients.u.arrival", r#"{ "closed": { "think": "100ms" } }"#),
@@ -44,7 +44,7 @@ fn a_read_transfers_all_siblings_and_a_write_only_its_version() {
     let blind = [("clients.u.mix", r#"{ "write_then_read": 1 }"#), ("clients.u.context", "none"), (READ, "1ms")];
     let run = three(&blind);
     assert_close(&run, "put.latency.max", 10.0, 0.0);
-    // Of 2, 3 and 4 siblings.
+    // The reads return 2, 3 and 4 siblings.
     assert_close(&run, "get.latency.mean", 31.0, 0.0);
 }
 
@@ -54,7 +54,7 @@ fn cache_hits_and_buffered_writes_skip_the_disk_and_a_slow_disk_has_less_through
     assert_close(&cached, "get.latency.mean", (10.0 + 1.0 + 1.0) / 3.0, 0.0);
     let buffered = three(&[("cluster.storage.buffer", "on"), ("clients.u.mix", r#"{ "put": 1 }"#)]);
     assert_close(&buffered, "put.latency.max", 0.0, 0.0);
-    // The buffer is written out later: 30 ms of 10 s.
+    // The buffer is flushed later, which takes 30 ms of the 10 s.
     assert_close(&buffered, "storage.utilization", 0.003, 0.0);
     let slow = three(&[("script", r#"[{ "at": "0s", "for": "1s", "slow": { "nodes": "all", "storage": 3 } }]"#)]);
     assert_close(&slow, "get.latency.max", 30.0, 0.0);

@@ -1,4 +1,4 @@
-//! `riak-3` beside the measurements in `tests/data/riak`. The test writes `results/reference/riak.md`.
+//! Compares the `riak-3` preset with the measurements in `tests/data/riak`, and generates `results/reference/riak.md`.
 
 mod plans;
 mod records;
@@ -10,17 +10,17 @@ use crate::common::{assert_golden, config_of, load_text, read};
 use records::{Runs, SEEDS, mean, recorded, timing};
 
 const SIDES: [&str; 2] = ["real", "predicted"];
-/// Its name in the files, and its seconds in a simulated run.
+/// A window's name in the data files, and its range in a simulated run, in seconds.
 type Window = (&'static str, Range<f64>);
 const WHOLE: Window = ("all", 0.0..1e4);
 
-/// A label that ends in `†` and a number is of a known miss.
+/// The page's table of real, predicted and simulated values. A label ending in `†` and a number marks a known miss.
 #[derive(Default)]
 struct Table {
     experiment: &'static str,
     title: &'static str,
     text: String,
-    /// All rows, those that 0.5.0 got right, and those that are right today.
+    /// Row counts: total, matched by version 0.5.0, and matched by this build.
     counts: [usize; 3],
     faults: Vec<String>,
 }
@@ -31,39 +31,41 @@ impl Table {
     }
 
     fn row(&mut self, label: &str, [real, predicted]: [f64; 2], simulated: f64) {
-        let least = if label.contains('%') && real > 0.0 { 2.0 } else { 0.0 };
-        let agrees = |value: f64| (value - real).abs() <= (0.25 * real).max(least);
+        let min_tolerance = if label.contains('%') && real > 0.0 { 2.0 } else { 0.0 };
+        let agrees = |value: f64| (value - real).abs() <= (0.25 * real).max(min_tolerance);
         if agrees(simulated) == label.contains('†') {
             self.faults.push(format!("{}, {label}: real {real:.1}, simulated {simulated:.1}", self.experiment));
         }
         self.counts
             .iter_mut()
             .zip([true, agrees(predicted), agrees(simulated)])
-            .for_each(|(count, is)| *count += usize::from(is));
+            .for_each(|(count, matches)| *count += usize::from(matches));
         let (title, bold) = (std::mem::take(&mut self.title), if agrees(simulated) { "" } else { "**" });
         self.text += &format!("| {title} | {label} | {real:.1} | {predicted:.1} | {bold}{simulated:.1}{bold} |\n");
     }
 
-    /// One column over another, in percent if the label says so.
+    /// Adds a row for the ratio of two columns, as a percentage if the label contains `%`.
     fn ratio(&mut self, label: &str, runs: &Runs, groups: &[&str], window: &Window, columns: [&str; 2]) {
-        let ratio = |[part, all]: [f64; 2]| part / all * if label.contains('%') { 100.0 } else { 1.0 };
-        let of_files =
+        let ratio = |[part, total]: [f64; 2]| part / total * if label.contains('%') { 100.0 } else { 1.0 };
+        let from_files =
             SIDES.map(|side| ratio(columns.map(|column| recorded(side, self.experiment, groups, window.0, column))));
-        self.row(label, of_files, ratio(columns.map(|column| runs.count(groups, &window.1, column))));
+        self.row(label, from_files, ratio(columns.map(|column| runs.count(groups, &window.1, column))));
     }
 
     fn time(&mut self, label: &str, what: &str, simulated: f64) {
         self.row(label, SIDES.map(|side| timing(side, self.experiment, what)), simulated);
     }
 
-    /// The program's own count beside what the closing reads of a bucket lacked. That includes initial values, so they are added.
+    /// Compares the simulator's lost-write metric with the writes missing from the final reads of a bucket. The latter
+    /// include initial values, so those are added to the metric.
     fn lost(&mut self, label: &str, bucket: &str, scenario: &Json) {
         let sum = |side, column| recorded(side, self.experiment, &[&format!("final{bucket}")], "all", column);
         let [real, predicted] = SIDES.map(|side| 100.0 * sum(side, "lost") / sum(side, "acked"));
         let runs = Runs::of(scenario);
         let acked = runs.count(&[bucket], &WHOLE.1, "puts") - runs.count(&[bucket], &WHOLE.1, "put_failed");
         let lost = metric(scenario, "lost.fraction") + runs.initial_values_missing as f64 / acked;
-        // Version 0.5.0 printed no loss for `allow_mult: false`. Its files have what a script made of its histories.
+        // Version 0.5.0 reported no loss for `allow_mult: false`. Its files hold what a script derived from its
+        // histories.
         self.row(label, [real, if bucket == "amf" { 0.0 } else { predicted }], 100.0 * lost);
     }
 }
@@ -82,7 +84,7 @@ fn long_cut(table: &mut Table) {
     let cut = |kinds: &[&str]| plans::cut(120, 30, kinds);
     let runs = Runs::of(&cut(&["cold", "pr", "new", "pw", "sib"]));
     let waiting = Runs::of(&with(cut(&["nf"]), "cluster.reads.not_found", "waits"));
-    // The phases of five timers decide these measures, so they need many seeds.
+    // These measures depend on the phases of five timers, so they need many seeds.
     let timers = Runs::of_seeds(&with(cut(&["pr"]), "duration", "210s"), 1..=100);
     let (early, late) = (("first40", 10.0..50.0), ("late", 90.0..130.0));
     table.ratio("first 40 s: gets that fail at A, %", &runs, &["coldA"], &early, ["get_failed", "gets"]);
@@ -156,7 +158,7 @@ fn outages(table: &mut Table) {
     );
     let held = |scenario| mean(Runs::of(&scenario).ends.iter().map(|end| end.stored_keys[2] as f64));
     let restored = held(plans::wipe(1, 45 + 490)) / held(with(plans::wipe(1, 1), "script", json!([])));
-    // Every predicted run had all copies back by then.
+    // Every predicted run had restored all replicas by then.
     table.row(
         "keys that anti-entropy restores in 490 s, % ●",
         [100.0 * timing("real", "wipe", "held 490 s"), 100.0],

@@ -1,4 +1,4 @@
-//! The experiments that the real cluster ran, as scenarios. Times are in seconds.
+//! Scenarios for the experiments that were run on the real Riak cluster. Times are in seconds.
 
 use super::*;
 
@@ -21,7 +21,8 @@ fn scenario(end: u64, clients: Vec<Json>, fault: Option<Json>) -> Json {
         "cluster": { "nodes": 5, "storage": { "read": "100us", "write": "200us" } } })
 }
 
-/// Side A has two nodes and side B three. Each has a group of each kind, named as `coldA`. The load ends so long after the heal.
+/// Partitions two nodes (side A) from three (side B). Each side has one client group per kind, named like `coldA`.
+/// The load stops `after` seconds after the partition heals.
 pub fn cut(length: u64, after: u64, kinds: &[&str]) -> Json {
     let (sides, stop) = ([&ALL[..2], &ALL[2..]], FAULT_AT + length + after);
     let primaries = json!([2, { "count": 2, "of": "owners" }]);
@@ -29,13 +30,13 @@ pub fn cut(length: u64, after: u64, kinds: &[&str]) -> Json {
     for (side, via) in ["A", "B"].into_iter().zip(sides) {
         for &kind in kinds {
             let name = format!("{kind}{side}");
-            let of_new_keys =
+            let new_key_writer =
                 with(with(group(&name, (&name, 1), ("put", 3), stop, via), "keys", "new"), "preload", false);
             clients.push(match kind {
                 "cold" | "nf" => group(&name, (kind, 1500), ("get", 4), stop, via),
                 "pr" => with(group(&name, (kind, 300), ("get", 3), stop, via), "r", primaries.clone()),
-                "new" => of_new_keys,
-                "pw" => with(of_new_keys, "w", primaries.clone()),
+                "new" => new_key_writer,
+                "pw" => with(new_key_writer, "w", primaries.clone()),
                 _ => group(&name, (kind, 200), ("update", 2), stop, via),
             });
         }
@@ -54,7 +55,7 @@ pub fn kill() -> Json {
     scenario(330, clients, Some(json!({ "for": "60s", "crash": { "nodes": "n3" } })))
 }
 
-/// The node is back after 35 s. Its keys are read until `stop`.
+/// Crashes a node, which returns with an empty disk after 35 s. Reads continue until `stop`.
 pub fn wipe(stop: u64, end: u64) -> Json {
     let reader = with(group("r1", ("d", 1000), ("get", 15), stop, &ALL), "r", 1);
     scenario(end, vec![reader], Some(json!({ "for": "35s", "crash": { "nodes": "n3", "disk": "lost" } })))
@@ -62,18 +63,18 @@ pub fn wipe(stop: u64, end: u64) -> Json {
 
 /// Groups of 2, 5 and 10 sessions get and put two keys each.
 pub fn siblings(kind: &str) -> Json {
-    let of = |sessions: u32| {
+    let make_group = |sessions: u32| {
         let name = format!("{kind}{sessions}");
         let think = json!({ "closed": { "think": { "exponential": { "mean": "300ms" } } } });
         let group = group(&name, (&format!("{name}k"), 2), ("get", 1), 60, &ALL);
         with(with(with(group, "count", sessions), "arrival", think), "mix.put", 1)
     };
-    scenario(62, [2, 5, 10].map(of).into(), None)
+    scenario(62, [2, 5, 10].map(make_group).into(), None)
 }
 
 /// The fifth node joins or leaves.
 pub fn change(step: &str) -> Json {
     let clients = vec![with(group("r1", ("c", 2000), ("get", 10), 60, &ALL[..4]), "r", 1)];
-    let (all, spares) = (scenario(60, clients, Some(json!({ step: { "node": "n5" } }))), u32::from(step == "join"));
-    with(with(all, "cluster.nodes", 5 - spares), "cluster.spares", spares)
+    let (base, spares) = (scenario(60, clients, Some(json!({ step: { "node": "n5" } }))), u32::from(step == "join"));
+    with(with(base, "cluster.nodes", 5 - spares), "cluster.spares", spares)
 }

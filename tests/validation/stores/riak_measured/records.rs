@@ -1,4 +1,4 @@
-//! What was counted on the real cluster, read from its files and counted again in simulated runs.
+//! Reads the counts recorded for the real Riak cluster, and collects the same counts from simulated runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -20,20 +20,20 @@ fn cells(side: &str, file: &str) -> Vec<Vec<String>> {
         .collect()
 }
 
-/// The sum of a column over all runs, in a window and the groups whose names begin so.
+/// Sums a column over all runs, for one window and the groups whose names start with any of `groups`.
 pub fn recorded(side: &str, file: &str, groups: &[&str], window: &str, column: &str) -> f64 {
     let rows = cells(side, file);
-    let at = rows[0].iter().position(|name| name == column).unwrap();
-    let counted = rows.iter().filter(|row| groups.iter().any(|group| row[1].starts_with(group)) && row[2] == window);
-    counted.map(|row| row[at].parse::<f64>().unwrap()).sum()
+    let index = rows[0].iter().position(|name| name == column).unwrap();
+    let matching = rows.iter().filter(|row| groups.iter().any(|group| row[1].starts_with(group)) && row[2] == window);
+    matching.map(|row| row[index].parse::<f64>().unwrap()).sum()
 }
 
-/// The mean of the timings of an experiment whose names have this text.
-pub fn timing(side: &str, experiment: &str, what: &str) -> f64 {
+/// Returns the mean of an experiment's timings whose names contain `pattern`.
+pub fn timing(side: &str, experiment: &str, pattern: &str) -> f64 {
     let rows = cells(side, "timings");
     mean(
         rows.iter()
-            .filter(|row| row[0].starts_with(experiment) && row[1].contains(what))
+            .filter(|row| row[0].starts_with(experiment) && row[1].contains(pattern))
             .map(|row| row[2].parse().unwrap()),
     )
 }
@@ -49,19 +49,19 @@ struct Operation {
     counts: Vec<(&'static str, usize)>,
 }
 
-/// The runs of a scenario. Times are in seconds.
+/// Observations from all runs of a scenario. Times are in seconds.
 #[derive(Default)]
 pub struct Runs {
     groups: Vec<String>,
     operations: Vec<Operation>,
     pub suspected: Vec<f64>,
     pub trusted: Vec<f64>,
-    /// By run: when each stand-in has last handed over a hint of each range.
+    /// Per run: the time of the last hint delivery for each stand-in and range.
     handoffs: Vec<BTreeMap<(u32, u32), f64>>,
     pub ends: Vec<RunEnd>,
-    /// The writes of this run that had seen the initial value of their key, directly or through others.
+    /// Writes of the current run that saw their key's initial value, directly or transitively.
     descendants: BTreeSet<WriteId>,
-    /// Keys whose last versions had not.
+    /// Number of keys whose final versions do not descend from the initial value.
     pub initial_values_missing: usize,
 }
 
@@ -88,20 +88,20 @@ impl Observer for Runs {
                 self.initial_values_missing += (0..ending.nodes.keys.len()).map(KeyId).filter(is_missing).count();
                 self.descendants.clear();
             }
-            Observation::Finished(it) if it.kind != OpKind::Update => {
+            Observation::Finished(op) if op.kind != OpKind::Update => {
                 let (began, is_ok, is_get) =
-                    (it.sent_at.as_ms() / 1e3, it.outcome == Outcome::Ok, it.kind == OpKind::Get);
-                let [all, failed, slow] =
+                    (op.sent_at.as_ms() / 1e3, op.outcome == Outcome::Ok, op.kind == OpKind::Get);
+                let [total, failed, slow] =
                     if is_get { ["gets", "get_failed", "get_slow"] } else { ["puts", "put_failed", "put_slow"] };
                 let counts = vec![
-                    (all, 1),
+                    (total, 1),
                     (failed, (!is_ok).into()),
                     (slow, (now - began > 1.0).into()),
-                    ("values", it.read.len()),
-                    ("not_found", (is_get && is_ok && it.read.is_empty()).into()),
-                    ("stale", it.verdict.is_some_and(|verdict| verdict.is_stale()).into()),
+                    ("values", op.read.len()),
+                    ("not_found", (is_get && is_ok && op.read.is_empty()).into()),
+                    ("stale", op.verdict.is_some_and(|verdict| verdict.is_stale()).into()),
                 ];
-                self.operations.push(Operation { group: it.group.index(), began, counts });
+                self.operations.push(Operation { group: op.group.index(), began, counts });
             }
             _ => {}
         }
@@ -129,7 +129,7 @@ impl Runs {
         versions.iter().any(|version| version.is_initial() || self.descendants.contains(&version.write()))
     }
 
-    /// As [`recorded`].
+    /// Sums a column over the simulated operations, like [`recorded_sum`] does for the files.
     pub fn count(&self, groups: &[&str], window: &Range<f64>, column: &str) -> f64 {
         let is_in = |op: &&Operation| {
             window.contains(&op.began) && groups.iter().any(|name| self.groups[op.group].starts_with(name))
@@ -138,7 +138,7 @@ impl Runs {
         counts.filter(|(name, _)| *name == column).map(|(_, count)| *count as f64).sum()
     }
 
-    /// When so many percent of a run's handoffs have ended.
+    /// Returns the time by which `percent` of a run's handoffs have ended, averaged over runs.
     pub fn handed_off(&self, percent: usize) -> f64 {
         mean(self.handoffs.iter().map(|ends| {
             let mut ends: Vec<f64> = ends.values().copied().collect();

@@ -1,4 +1,4 @@
-//! A distribution that a program takes from a run's configuration is a value.
+//! Tests that a `Dist` taken from a run's configuration owns its samples.
 
 use dynamo_sim::kernel::dist::Dist;
 use dynamo_sim::{Policies, Scenario};
@@ -12,15 +12,15 @@ const SCENARIO: &str = r#"{ "version": 1, "duration": "1s",
 #[test]
 fn a_delay_distribution_read_from_a_file_stays_valid_after_its_scenario_is_dropped() {
     let folder = folder(&[("a.json", SCENARIO), ("d.csv", "3ms\n2ms\n7ms\n")]);
-    let ways: [fn(Scenario) -> Scenario; 4] = [
+    let transforms: [fn(Scenario) -> Scenario; 4] = [
         |scenario| scenario,
         |scenario| scenario.run().map(|_| scenario).unwrap(),
         |scenario| scenario.policies(&Policies::default()),
         |scenario| scenario.drills(&["node-down=1s"]).unwrap().scenario().clone(),
     ];
-    for way in ways {
+    for transform in transforms {
         let delay = {
-            let scenario = way(Scenario::load(folder.join("a.json")).unwrap());
+            let scenario = transform(Scenario::load(folder.join("a.json")).unwrap());
             config_of(&load_source(scenario.source(), &[]), 0, 1).node.storage.read
         };
         assert_eq!(delay, Dist::Samples(vec![3_000_000, 2_000_000, 7_000_000]));

@@ -1,10 +1,11 @@
-//! Runs with contexts of more than 1,000 scattered dots have other digests than before 0.12.0. The earlier ones still pass.
+//! Tests that `replay` accepts old digests of runs whose contexts have more than 1,000 scattered dots. The digests of
+//! such runs changed in 0.12.0.
 
 use dynamo_sim::{Policies, Results};
 
 use crate::common::{Folder, copy, folder, released};
 
-/// What 0.11.0 stored, and the digest of its single run.
+/// Returns a copy of the results stored by 0.11.0, and the digest of their single run.
 fn samples() -> (Folder, String) {
     let folder = folder(&[]);
     copy(&released("e9d9a48/writers"), folder.path());
@@ -31,8 +32,8 @@ fn both_digests_of_a_run_pass_and_no_other() {
     folder.ok("run writers.json -o now");
     let new = digest_in(&folder, "now");
     assert_ne!(old, new, "the contexts are large");
-    for (what, digest) in [("writers.json", &old), ("now", &old), ("run", &new)] {
-        folder.exits(&format!("replay {what} --expect-digest {digest}"), 0, &["same run"]);
+    for (target, digest) in [("writers.json", &old), ("now", &old), ("run", &new)] {
+        folder.exits(&format!("replay {target} --expect-digest {digest}"), 0, &["same run"]);
     }
     folder.exits(&format!("replay writers.json --seed 2 --expect-digest {old}"), 1, &["Not reproduced"]);
     assert_eq!(folder.read("now/latency.csv"), folder.read("run/latency.csv"));

@@ -1,4 +1,4 @@
-//! Programs and files of released versions keep working.
+//! Tests backward compatibility with programs and files written for released versions.
 
 mod api_shape;
 mod distributions;

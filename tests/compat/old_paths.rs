@@ -1,5 +1,5 @@
-//! The public paths of released versions still resolve. The lists are taken from the sources of those versions, so they
-//! never change.
+//! Tests that the public paths of released versions still resolve. The lists are taken from the sources of those
+//! versions, so they never change.
 
 /// Imports each module and the items after its colon.
 macro_rules! resolve {
@@ -202,7 +202,7 @@ resolve! {
         Routing GroupConfig;
 }
 
-// What be0eea6 had besides in the modules that its front page named, where the item is still public.
+// Additional items of be0eea6, from the modules named on its front page, that are still public.
 resolve! {
     node::membership: GossipMessage Placement View agreement;
     node::placement: Placement;
@@ -228,14 +228,14 @@ resolve! {
     scenario::swarm: BUILT_IN built_in Additions Swarm;
 }
 
-// A release build cannot plant bugs.
+// Release builds cannot inject bugs.
 #[cfg(debug_assertions)]
 resolve! {
     kernel::mutant: plant;
 }
 
-/// `cargo test` builds the programs in `examples/`. While they have the text of c970450, that build shows that programs
-/// against its API still compile.
+/// `cargo test` builds the programs in `examples/`. As long as they are unchanged since c970450, that build shows that
+/// programs written against its API still compile.
 #[test]
 fn the_examples_of_release_c970450_compile_unchanged() {
     let released: [(&str, u64); 5] = [

@@ -1,6 +1,6 @@
-//! Scenarios that users wrote for a released version stay valid.
+//! Tests that scenarios written for a released version remain valid.
 //!
-//! In the archive of a release, `scenarios/` has the files that it shipped, except those that an earlier one has unchanged.
+//! In a release's archive, `scenarios/` holds the files it shipped, except those unchanged from an earlier release.
 
 use std::io::Read;
 
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::{Folder, assert_terms, folder, json_files_below, read_json, released};
 
-/// Loads a scenario and configures a run of each setting. Returns the notices.
+/// Loads a scenario, configures a run of each setting, and returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
     let loaded = load(source, &[]).map_err(|errors| errors.to_string())?;
     Ok(Campaign::new(loaded, None)?.first_runs()?.1)
@@ -36,7 +36,7 @@ fn every_scenario_that_a_release_shipped_is_valid() {
         assert_eq!(files.len(), count, "scenarios of {commit}");
         for file in files {
             let source = Disk::open(file.to_str().expect("the path is text")).expect("it can be read");
-            wrong.extend(validate(&source).err().map(|why| format!("{}: {why}", file.display())));
+            wrong.extend(validate(&source).err().map(|error| format!("{}: {error}", file.display())));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

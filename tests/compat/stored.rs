@@ -1,4 +1,4 @@
-//! What any release has stored opens, and runs of different data or builds are never mixed.
+//! Tests that results stored by any release can be opened, and that runs from different data or builds are never mixed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::common::{Folder, Table, copy, folder, root};
 
-/// The archives of `tests/released` that have results.
+/// The archives in `tests/released` that contain results.
 const RELEASES: [&str; 24] = [
     "be0eea6",
     "1b82a3f",
@@ -66,7 +66,7 @@ impl Folder {
         copy(&crate::common::released(released), &self.join(name));
     }
 
-    /// Changes a journal as another program would have written it, with valid checksums.
+    /// Edits a journal and recomputes its checksums, as if another build had written it.
     fn edit_journal(&self, name: &str, edit: impl Fn(usize, &mut Json)) {
         let (mut text, mut seal) = (String::new(), 0u64);
         for (number, line) in self.read(name).lines().enumerate() {
@@ -74,14 +74,14 @@ impl Folder {
             let is_sealed = json.as_object_mut().expect("an object").shift_remove("xxh3").is_some();
             edit(number, &mut json);
             let line = json.to_string();
-            let own = line.strip_suffix('}').expect("an object");
-            seal = xxh3_64(&[&seal.to_le_bytes(), own.as_bytes()].concat());
-            text += &if is_sealed { format!("{own},\"xxh3\":\"{seal:016x}\"}}\n") } else { format!("{line}\n") };
+            let body = line.strip_suffix('}').expect("an object");
+            seal = xxh3_64(&[&seal.to_le_bytes(), body.as_bytes()].concat());
+            text += &if is_sealed { format!("{body},\"xxh3\":\"{seal:016x}\"}}\n") } else { format!("{line}\n") };
         }
         self.write(name, text);
     }
 
-    /// Changes a manifest in the same way, and renews the hashes of its files.
+    /// Edits a manifest, and recomputes its checksum and file hashes.
     fn edit_manifest(&self, directory: &str, edit: impl Fn(&mut Json)) {
         let name = format!("{directory}/manifest.json");
         let mut json = self.json(&name);
@@ -93,7 +93,7 @@ impl Folder {
         self.write(&name, if is_sealed { sealed(&json) } else { json.to_string() });
     }
 
-    /// Gives a shard a field with another value, in its journal and its manifest.
+    /// Sets a field in a shard's journal header and manifest.
     fn relabel(&self, shard: &str, field: &str, value: &str) {
         self.edit_journal(&format!("{shard}/runs.jsonl"), |number, line| {
             if number == 0 {
@@ -103,12 +103,12 @@ impl Folder {
         self.edit_manifest(shard, |manifest| manifest[field] = json!(value));
     }
 
-    /// Runs the command that the refusal to resume names, and returns the runs that it wrote.
+    /// Tries to resume, runs the command that the error suggests, and returns the salvaged runs.
     #[track_caller]
     fn salvage(&self, build: &str) -> Table {
         let before = self.files("interrupted");
-        let said = self.exits(RESUME, 2, &[build, &Build::current().to_string()]);
-        let command = said.split('`').nth(1).and_then(|command| command.strip_prefix("dynamo-sim "));
+        let output = self.exits(RESUME, 2, &[build, &Build::current().to_string()]);
+        let command = output.split('`').nth(1).and_then(|command| command.strip_prefix("dynamo-sim "));
         self.exits(command.expect("a command is named"), 0, &["partial", build]);
         assert_eq!(before, self.files("interrupted"), "the journal stays as it is");
         self.exits("report interrupted-partial", 0, &[]);
@@ -116,16 +116,16 @@ impl Folder {
     }
 }
 
-/// The tables have the same cells, however their numbers are spelled.
+/// Asserts that two tables have equal cells, ignoring number formatting.
 #[track_caller]
-fn assert_same_values(found: &[BTreeMap<String, String>], wanted: &[BTreeMap<String, String>]) {
-    assert!(!wanted.is_empty() && found.len() == wanted.len(), "{} rows, not {}", found.len(), wanted.len());
-    for (found, wanted) in found.iter().zip(wanted) {
-        assert_eq!(found.keys().collect::<Vec<_>>(), wanted.keys().collect::<Vec<_>>());
-        for (column, cell) in wanted {
+fn assert_same_values(actual: &[BTreeMap<String, String>], expected: &[BTreeMap<String, String>]) {
+    assert!(!expected.is_empty() && actual.len() == expected.len(), "{} rows, not {}", actual.len(), expected.len());
+    for (actual, expected) in actual.iter().zip(expected) {
+        assert_eq!(actual.keys().collect::<Vec<_>>(), expected.keys().collect::<Vec<_>>());
+        for (column, cell) in expected {
             let is_same_number =
-                column != "digest" && cell.parse::<f64>().is_ok_and(|x| found[column].parse() == Ok(x));
-            assert!(found[column] == *cell || is_same_number, "{column} is {}, not {cell}", found[column]);
+                column != "digest" && cell.parse::<f64>().is_ok_and(|x| actual[column].parse() == Ok(x));
+            assert!(actual[column] == *cell || is_same_number, "{column} is {}, not {cell}", actual[column]);
         }
     }
 }
@@ -135,9 +135,12 @@ fn the_build_id_is_the_hash_of_the_golden_runs_store_presets_and_metric_names() 
     let read = |name: &str| fs::read_to_string(root().join("tests/golden").join(name)).expect("it is there");
     let golden = ["digests.txt", "metrics.txt", "stores.txt"].map(read).concat();
     let columns = Metric::all().into_iter().chain(window_vocabulary()).map(|metric| metric.column());
-    let all: Vec<String> = golden.lines().map(String::from).chain(columns).collect();
-    let mark = format!("{:012x}", xxh3_64(all.join("\n").as_bytes()) >> 16);
-    assert!(BUILD == mark, "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{mark}\"");
+    let lines: Vec<String> = golden.lines().map(String::from).chain(columns).collect();
+    let build_id = format!("{:012x}", xxh3_64(lines.join("\n").as_bytes()) >> 16);
+    assert!(
+        BUILD == build_id,
+        "runs or metrics have changed: set BUILD in src/results/provenance.rs to \"{build_id}\""
+    );
 }
 
 #[test]
@@ -166,8 +169,8 @@ fn the_oldest_and_the_newest_results_are_plotted_and_reported() {
 fn assert_plotted_and_reported(releases: &[&str]) {
     for &release in releases {
         let folder = Folder::of(release);
-        let said = folder.exits("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
-        assert_eq!(said.contains("Left out"), release == "be0eea6", "{said}");
+        let output = folder.exits("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
+        assert_eq!(output.contains("Left out"), release == "be0eea6", "{output}");
         folder.exits("report .", 0, &[]);
         for (page, results) in [("run.html", "run"), ("report.html", "sweep")] {
             let (page, manifest) = (folder.read(page), folder.json(&format!("{results}/manifest.json")));
@@ -243,7 +246,13 @@ fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_se
     for release in RELEASES {
         let sweep = dynamo_sim::Results::open(crate::common::released(release).join("sweep")).expect("it opens");
         let regular = |setting: &dynamo_sim::Setting| {
-            setting.guarantees().iter().find(|one| one.property == "regular").expect("it is listed").because.clone()
+            setting
+                .guarantees()
+                .iter()
+                .find(|guarantee| guarantee.property == "regular")
+                .expect("it is listed")
+                .because
+                .clone()
         };
         // N = 3 and W = 2, with R = 1 and 2.
         assert_eq!(
@@ -269,10 +278,10 @@ fn results_of_another_version_open_unless_their_format_is_a_later_one() {
 #[test]
 fn each_version_has_exactly_one_build_id() {
     let versions = include_str!("../released/versions.txt").lines().filter_map(|line| line.split_once(' '));
-    let marks: Vec<&str> =
-        versions.filter(|(version, _)| *version == env!("CARGO_PKG_VERSION")).map(|(_, mark)| mark).collect();
+    let build_ids: Vec<&str> =
+        versions.filter(|(version, _)| *version == env!("CARGO_PKG_VERSION")).map(|(_, build_id)| build_id).collect();
     assert!(
-        marks == [BUILD],
+        build_ids == [BUILD],
         "people cite the version, so a program that gives other results needs another: raise it in Cargo.toml, CITATION.cff \
          and CHANGELOG.md, and add it to tests/released/versions.txt with the mark {BUILD}"
     );
@@ -309,15 +318,15 @@ fn assert_shards_merge(releases: &[&str]) {
         let (merged, original) = (folder.json("merged/manifest.json"), folder.json("sweep/manifest.json"));
         assert_eq!([&merged["program"], &merged["digests"]], [&original["program"], &original["digests"]]);
         assert_eq!(merged["build"], original["build"].as_str().unwrap_or(release));
-        // be0eea6 reported the upper end of a histogram's cell, which is a thousandth wide.
+        // be0eea6 reported the upper end of a histogram bucket, which is 0.1 % wide.
         for (file, column) in [("latency", "latency_ms"), ("staleness", "fresh"), ("windows", "get.latency.p50_ms")] {
-            let [found, wanted] = ["merged", "sweep"].map(|directory| {
+            let [actual, expected] = ["merged", "sweep"].map(|directory| {
                 let rows = folder.table(&format!("{directory}/{file}.csv"));
                 rows.iter().filter_map(|row| row[column].parse().ok()).collect::<Vec<f64>>()
             });
-            let is_close = |(found, wanted): (&f64, &f64)| (found - wanted).abs() <= wanted * 1e-3;
-            assert!(!wanted.is_empty() && found.len() == wanted.len(), "{release} {file}");
-            assert!(found.iter().zip(&wanted).all(is_close), "{release} {file}: {found:?} {wanted:?}");
+            let is_close = |(actual, expected): (&f64, &f64)| (actual - expected).abs() <= expected * 1e-3;
+            assert!(!expected.is_empty() && actual.len() == expected.len(), "{release} {file}");
+            assert!(actual.iter().zip(&expected).all(is_close), "{release} {file}: {actual:?} {expected:?}");
         }
         folder.exits("report merged", 0, &[]);
     }
@@ -328,8 +337,8 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     let folder = Folder::of("1b82a3f/properties");
     folder.write("lf.json", folder.read("crlf.json").replace("\r\n", "\n"));
     for file in ["crlf.json", "lf.json"] {
-        let says = ["read_your_writes: violated", "data files"];
-        folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
+        let messages = ["read_your_writes: violated", "data files"];
+        folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &messages);
         // That release marked only the first run of a setting that violates the property.
         let mut runs = folder.table("runs.csv");
         for run in runs.iter_mut().filter(|run| run["session.read_your_writes.violations"] != "0") {
@@ -340,7 +349,7 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     }
 }
 
-/// Formats 1 and 5 store the answers to expectations in the order of their metrics, without names.
+/// Formats 1 and 5 store the measured values for expectations by metric order, without names.
 #[test]
 fn released_metrics_keep_their_order() {
     let paths = include_str!("../../src/results/journal/released/5-columns.txt").split_whitespace();
@@ -355,14 +364,14 @@ fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
         let folder = Folder::of(release);
         let manifest = folder.json("sweep/manifest.json");
         let build = manifest["build"].as_str().unwrap_or(release);
-        let (mut runs, mut wanted) = (folder.salvage(build), folder.table("sweep/runs.csv"));
+        let (mut runs, mut expected) = (folder.salvage(build), folder.table("sweep/runs.csv"));
         assert_eq!(runs.len(), finished);
-        // The sweep beside it has three seeds.
+        // The archived complete sweep has three seeds.
         runs.retain(|run| run["seed"].parse::<u64>().is_ok_and(|seed| seed <= 3));
-        wanted.retain(|row| runs.iter().any(|run| run["digest"] == row["digest"]));
-        // A column that only other runs have is not there.
-        wanted.iter_mut().for_each(|row| row.retain(|column, cell| !cell.is_empty() || runs[0].contains_key(column)));
-        assert_same_values(&runs, &wanted);
+        expected.retain(|row| runs.iter().any(|run| run["digest"] == row["digest"]));
+        // Columns that only other runs have are absent.
+        expected.iter_mut().for_each(|row| row.retain(|column, cell| !cell.is_empty() || runs[0].contains_key(column)));
+        assert_same_values(&runs, &expected);
         let manifest = folder.json("interrupted-partial/manifest.json");
         assert_eq!(manifest["partial"], json!({ "runs": finished, "of": 10_000 }));
         folder.exits("sweep stored.json -o interrupted", 4, &[build, "--partial"]);
@@ -373,7 +382,7 @@ fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
 #[test]
 #[ignore = "slow"]
 fn metrics_that_this_build_does_not_know_are_kept_and_named() {
-    // The other program measures `hints.mislaid`, and not `stale.fraction`.
+    // Pretend that another build measured `hints.mislaid` instead of `stale.fraction`.
     let rename = |_: usize, line: &mut Json| {
         let text = line.to_string().replace("\"stale.fraction\"", "\"hints.mislaid\"");
         *line = serde_json::from_str(&text.replace("dynamo-sim 0.", "dynamo-sim 7.")).expect("it is JSON");
@@ -389,12 +398,12 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
             0,
             &["in runs.csv only: hints.mislaid", "out of windows.csv: hints.mislaid", "dynamo-sim 7."],
         );
-        let mut wanted = folder.table("sweep/runs.csv");
-        for row in &mut wanted {
+        let mut expected = folder.table("sweep/runs.csv");
+        for row in &mut expected {
             let cell = row.remove("stale.fraction").expect("it was measured");
             row.insert("hints.mislaid".into(), cell);
         }
-        assert_same_values(&folder.table("merged/runs.csv"), &wanted);
+        assert_same_values(&folder.table("merged/runs.csv"), &expected);
         folder.exits("plot merged --format svg", 0, &[]);
         folder.exits("report merged", 0, &[]);
         folder.edit_journal("interrupted/journal.partial", rename);
@@ -417,8 +426,8 @@ fn columns_are_found_by_name_in_any_order() {
         folder.edit_manifest(shard, |_| {});
     }
     folder.exits(MERGE, 0, &[]);
-    let (found, wanted) = (&folder.table("merged/runs.csv")[0], &folder.table("sweep/runs.csv")[0]);
-    assert_eq!([&found["get.count"], &found["put.count"]], [&wanted["put.count"], &wanted["get.count"]]);
+    let (actual, expected) = (&folder.table("merged/runs.csv")[0], &folder.table("sweep/runs.csv")[0]);
+    assert_eq!([&actual["get.count"], &actual["put.count"]], [&expected["put.count"], &expected["get.count"]]);
 }
 
 #[test]
@@ -438,10 +447,10 @@ fn a_property_that_another_build_did_not_check_is_not_passed() {
 
 #[test]
 fn journals_in_formats_that_no_release_wrote_are_refused_with_the_reason() {
-    for (field, value, says) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "no release")] {
+    for (field, value, message) in [("journal", json!(99), "format 99"), ("metrics", json!("00"), "no release")] {
         let folder = Folder::of("1b82a3f");
         folder.edit_journal("shard-1-of-2/runs.jsonl", |_, line| line[field] = value.clone());
-        folder.exits(MERGE, 2, &["runs.jsonl:1", says]);
+        folder.exits(MERGE, 2, &["runs.jsonl:1", message]);
     }
 }
 
@@ -470,7 +479,7 @@ fn merge_and_resume_refuse_runs_made_with_a_different_data_file_and_name_it() {
     folder.exits("sweep data.json --shard 1/2 --resume -o begun", 2, &["delays.csv"]);
     folder.exits("sweep data.json --shard 1/2 --resume -o one", 4, &["delays.csv"]);
     folder.exits("run data.json --seed 1 -o single", 4, &["delays.csv"]);
-    // The first data again, in a checkout with other line ends.
+    // Restore the original data, as in a checkout with different line endings.
     folder.write("delays.csv", FAST.replace('\n', "\r\n"));
     folder.write("data.json", WITH_DATA.replace('\n', "\r\n"));
     folder.exits("merge data.json one two", 2, &["two/runs.jsonl", "delays.csv"]);
@@ -484,13 +493,13 @@ fn a_resumed_shard_repeats_the_runs_after_a_zeroed_block_of_its_journal() {
     let folder = with_data();
     folder.exits("sweep data.json --shard 1/1 -o whole", 0, &[]);
     let journal = folder.read("whole/runs.jsonl");
-    let line_starts: Vec<usize> = journal.match_indices('\n').map(|(at, _)| at + 1).collect();
+    let line_starts: Vec<usize> = journal.match_indices('\n').map(|(offset, _)| offset + 1).collect();
     let (fifth, end) = (line_starts[3] + 10, journal.len());
     for (line, zeroed) in [(5, fifth..line_starts[5] + 10), (5, fifth..end), (1, 0..4_096)] {
         let mut bytes = journal.clone().into_bytes();
         bytes[zeroed].fill(0);
         folder.write("lost/journal.partial", &bytes);
-        let place = format!("journal.partial:{line}: note");
+        let location = format!("journal.partial:{line}: note");
         if line > 1 {
             folder.exits(
                 "merge data.json lost --partial -o some",
@@ -498,7 +507,7 @@ fn a_resumed_shard_repeats_the_runs_after_a_zeroed_block_of_its_journal() {
                 &["line 5 of the journal", "3 of the sweep's 8 runs"],
             );
         }
-        folder.exits("sweep data.json --shard 1/1 --resume -o lost", 0, &[&place]);
+        folder.exits("sweep data.json --shard 1/1 --resume -o lost", 0, &[&location]);
         assert_eq!(folder.read("lost/runs.jsonl"), journal);
         assert_eq!(fs::read(folder.join("lost/journal.damaged.partial")).ok(), (line == 1).then_some(bytes));
         fs::remove_dir_all(folder.join("lost")).expect("it can be removed");

@@ -1,11 +1,11 @@
-//! Released summaries and shards carry all that today's verdicts need.
+//! Tests that released run summaries and shards contain everything that current verdicts need.
 
 use dynamo_sim::campaign::{Campaign, RunSummaries, RunSummary};
 use dynamo_sim::check::Verdict;
 
 use crate::common::{copy, folder, load_file};
 
-/// Its clients only read, and with R = 3 they fail at once while a node is down.
+/// A fixture whose clients only read. With R = 3, their reads fail immediately while a node is down.
 const FOLDER: &str = "191f355/facts";
 
 #[test]
@@ -19,7 +19,7 @@ fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
     });
     let judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, rebuilt));
     assert_eq!(
-        judgements.iter().map(|one| one.verdict).collect::<Vec<_>>(),
+        judgements.iter().map(|judgement| judgement.verdict).collect::<Vec<_>>(),
         [Verdict::Held, Verdict::Broken, Verdict::Held]
     );
     assert!(judgements[0].because.starts_with("not tested: ") && judgements[1].because.contains("of gets failed"));
@@ -29,7 +29,7 @@ fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
 fn released_shards_and_results_keep_what_was_not_tested_and_what_failed() {
     let folder = folder(&[]);
     copy(&crate::common::released(FOLDER), folder.path());
-    let says = ["? no_lost_acknowledged_writes", "not tested", "of gets failed"];
-    folder.exits("merge shard/scenario.json shard -o out", 1, &says);
-    folder.exits("report run --text", 0, &says);
+    let messages = ["? no_lost_acknowledged_writes", "not tested", "of gets failed"];
+    folder.exits("merge shard/scenario.json shard -o out", 1, &messages);
+    folder.exits("report run --text", 0, &messages);
 }

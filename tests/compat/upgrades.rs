@@ -1,4 +1,4 @@
-//! A new build that finds the results of an earlier one in its output directory.
+//! Tests how a new build handles results of an earlier build in its output directory.
 
 use dynamo_sim::{BUILD, Results};
 
@@ -7,24 +7,28 @@ use crate::common::{copy, entries, folder};
 #[test]
 #[ignore = "slow"]
 fn results_of_the_same_scenario_by_another_build_are_moved_aside_whole() {
-    for (release, mark) in [("be0eea6", "be0eea6"), ("1b82a3f", "1b82a3f"), ("c970450", "76d99bb3ae42")] {
-        let place = folder(&[]);
-        copy(&crate::common::released(release), place.path());
+    for (release, build_id) in [("be0eea6", "be0eea6"), ("1b82a3f", "1b82a3f"), ("c970450", "76d99bb3ae42")] {
+        let workspace = folder(&[]);
+        copy(&crate::common::released(release), workspace.path());
         for (command, out) in [
             ("run stored.json --set sweep=null --history", "run"),
             ("run stored.json", "sweep"),
             ("sweep stored.json --shard 1/2 --resume", "shard-1-of-2"),
         ] {
-            let (before, aside) = (place.files(out), format!("earlier/{out}-{mark}"));
-            place.exits(&format!("{command} -o {out}"), 0, &["held results of", &format!("they are now in {aside}")]);
+            let (before, aside) = (workspace.files(out), format!("earlier/{out}-{build_id}"));
+            workspace.exits(
+                &format!("{command} -o {out}"),
+                0,
+                &["held results of", &format!("they are now in {aside}")],
+            );
             assert_eq!(
-                (place.files(&aside), &place.json(&format!("{out}/manifest.json"))["build"]),
+                (workspace.files(&aside), &workspace.json(&format!("{out}/manifest.json"))["build"]),
                 (before, &BUILD.into())
             );
         }
-        assert_eq!(Results::open_all(place.join("earlier")).expect("they open").len(), 2);
-        assert!(!place.exits("run stored.json -o sweep", 0, &[]).contains("held results"));
-        place.exits("run stored.json --set duration=1s -o shard-2-of-2", 4, &[mark, "--force"]);
-        assert_eq!(entries(place.join("earlier")).len(), 3, "another scenario moves nothing");
+        assert_eq!(Results::open_all(workspace.join("earlier")).expect("they open").len(), 2);
+        assert!(!workspace.exits("run stored.json -o sweep", 0, &[]).contains("held results"));
+        workspace.exits("run stored.json --set duration=1s -o shard-2-of-2", 4, &[build_id, "--force"]);
+        assert_eq!(entries(workspace.join("earlier")).len(), 3, "another scenario moves nothing");
     }
 }

@@ -1,12 +1,12 @@
-//! A module imports only from its own layer and from layers below. The rule keeps the protocol free of the
-//! world and the world free of the protocol; see the picture in `docs/architecture.md`.
+//! Checks that each module imports only from its own layer and the layers below. This keeps the protocol and the
+//! simulated environment independent of each other. See the diagram in `docs/architecture.md`.
 
 use std::fs;
 use std::path::Path;
 
 use crate::common::{read, root, rust_files_below};
 
-/// Layers from the top down. Modules of one line may import each other, except where [`FORBIDDEN`] says no.
+/// Layers from the top down. Modules in the same layer may import each other, except as listed in [`FORBIDDEN`].
 const LAYERS: &[&[&str]] = &[
     &["cli"],
     &["api"],
@@ -29,8 +29,8 @@ const LAYERS: &[&[&str]] = &[
     &["plot"],
 ];
 
-/// Who must not import whom although the layers would allow it: the protocol and the world do not know each other, and who
-/// measures or judges asks nodes through `cluster::inspector` only.
+/// `(importer, imported)` pairs that are forbidden although the layers allow them: the protocol and the network must
+/// not know each other, and metrics and checkers access nodes only through `cluster::inspector`.
 const FORBIDDEN: &[(&str, &str)] = &[
     ("node", "network"),
     ("network", "node"),
@@ -40,7 +40,8 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("staleness", "node"),
 ];
 
-/// The auditor reads what nodes receive and send, so it may name these parts of `node`. It calls none of the protocol.
+/// The parts of `node` that the auditor may import, because it reads node inputs and outputs. It calls no protocol
+/// code.
 const AUDITED: &[&str] = &[
     "message::",
     "outputs::",
@@ -52,7 +53,7 @@ const AUDITED: &[&str] = &[
     "transfer::{LeftoverMessage, TransferMessage}",
 ];
 
-/// The fields that only released methods fill and read, and the reader of the old journals.
+/// Permitted imports from `released`: fields that only released methods use, and the reader of old journals.
 const REACH_RELEASED: &[(&str, &str)] = &[
     ("campaign/plan/mod.rs", "crate::released::shapes::Wanted"),
     ("campaign/aggregate/mod.rs", "crate::released::shapes::KeptCache"),
@@ -67,7 +68,8 @@ fn layer(module: &str) -> usize {
         .unwrap_or_else(|| panic!("{module} has no layer; give it one here"))
 }
 
-/// Modules of `root` that a line names: `crate::kernel::time` names `kernel`, `crate::{node, ring}` both.
+/// Returns the modules under `root` that a line refers to: `kernel` for `crate::kernel::time`, and both modules for
+/// `crate::{node, ring}`.
 fn named(root: &str, line: &str) -> Vec<String> {
     let code = line.split("//").next().unwrap_or("");
     let mut names = Vec::new();
@@ -91,7 +93,7 @@ fn named(root: &str, line: &str) -> Vec<String> {
     names
 }
 
-/// Splits at commas that are in no inner braces.
+/// Splits at the commas outside nested braces.
 fn top_level(list: &str) -> Vec<&str> {
     let (mut items, mut depth, mut start) = (Vec::new(), 0, 0);
     for (at, c) in list.char_indices() {
@@ -113,8 +115,8 @@ fn top_level(list: &str) -> Vec<&str> {
 fn modules_import_from_their_own_layer_and_below() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let files = rust_files_below(&root);
-    let mut wrong = Vec::new();
-    let mut looked_at = 0;
+    let mut violations = Vec::new();
+    let mut import_count = 0;
     for file in files {
         let inner = file.strip_prefix(&root).unwrap();
         let module = inner
@@ -130,24 +132,26 @@ fn modules_import_from_their_own_layer_and_below() {
         if matches!(module, "lib" | "main") {
             continue;
         }
-        let own = layer(module);
+        let own_layer = layer(module);
         let text = fs::read_to_string(&file).unwrap();
-        // Unit tests may make their worlds of scenario text.
+        // Unit tests may build their fixtures from scenario text.
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        // A hidden re-export keeps a path of a released version and may point up.
+        // A hidden re-export preserves a released path, and may refer to a higher layer.
         let code = code.replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
             if REACH_RELEASED.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
                 continue;
             }
             for name in named("crate::", line) {
-                // Macros and items of the root itself are no modules.
-                let Some(other) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else { continue };
-                looked_at += 1;
+                // Skip macros and items of the crate root, which are not modules.
+                let Some(other_layer) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else {
+                    continue;
+                };
+                import_count += 1;
                 let is_audited = inner.starts_with("core/check/audit")
                     && AUDITED.iter().any(|part| line.contains(&format!("crate::node::{part}")));
-                if other < own || FORBIDDEN.contains(&(module, name.as_str())) && !is_audited {
-                    wrong.push(format!(
+                if other_layer < own_layer || FORBIDDEN.contains(&(module, name.as_str())) && !is_audited {
+                    violations.push(format!(
                         "src/{}:{}: `{module}` imports `{name}`: {}",
                         inner.display(),
                         number + 1,
@@ -157,11 +161,11 @@ fn modules_import_from_their_own_layer_and_below() {
             }
         }
     }
-    assert!(looked_at > 100, "the test reads imports: {looked_at} found");
-    assert!(wrong.is_empty(), "imports against the layers:\n{}", wrong.join("\n"));
+    assert!(import_count > 100, "the test reads imports: {import_count} found");
+    assert!(violations.is_empty(), "imports against the layers:\n{}", violations.join("\n"));
 }
 
-/// Modules of `std` that a system without threads, clocks and processes, like wasm32-unknown-unknown, does not have.
+/// Modules of `std` that are unavailable on targets without threads, clocks and processes, like wasm32-unknown-unknown.
 const OF_THE_SYSTEM: &[&str] = &["thread", "time", "process", "env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
 
@@ -181,7 +185,7 @@ fn the_front_ends_use_only_the_public_api() {
             used.extend(named(prefix, &code));
         }
         assert!(used.iter().any(|name| name == "Scenario"), "the test reads {folder}: {used:?}");
-        // The wheel brings the command line along.
+        // The Python wheel includes the command line.
         used.retain(|name| name != "cli" && LAYERS.iter().any(|layer| layer.contains(&name.as_str())));
         assert!(used.is_empty(), "{folder} reaches below the crate's root: {used:?}");
     }
@@ -192,10 +196,10 @@ fn only_the_cli_and_host_use_threads_clocks_processes_and_standard_streams() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut files = rust_files_below(&root);
     files.retain(|file| !file.starts_with(root.join("cli")) && !file.ends_with("src/main.rs"));
-    // It starts threads only if a host asks for more than one.
+    // The host starts threads only if asked for more than one.
     files.retain(|file| !file.ends_with("src/api/host.rs"));
     assert!(files.len() > 100, "the test reads the library: {} files found", files.len());
-    let mut wrong = Vec::new();
+    let mut violations = Vec::new();
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
@@ -203,15 +207,19 @@ fn only_the_cli_and_host_use_threads_clocks_processes_and_standard_streams() {
             let line = line.split("//").next().unwrap_or("");
             let uses_system = named("std::", line).iter().any(|name| OF_THE_SYSTEM.contains(&name.as_str()));
             if uses_system || STREAMS.iter().any(|stream| line.contains(stream)) {
-                wrong.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+                violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
         }
     }
-    assert!(wrong.is_empty(), "it belongs in src/cli, which the feature `cli` can leave out:\n{}", wrong.join("\n"));
+    assert!(
+        violations.is_empty(),
+        "it belongs in src/cli, which the feature `cli` can leave out:\n{}",
+        violations.join("\n")
+    );
 }
 
-/// Who may handle JSON: `scenario` knows how an experiment is spelled and `import` writes one, `data` and the layers from
-/// `results` up write and read files, and `plot` tells the script of a page about its marks.
+/// Modules that may handle JSON: `scenario` defines the scenario format and `import` writes it, `data` and the layers
+/// from `results` up read and write files, and `plot` passes its marks to a page's script.
 const KNOW_JSON: &[&str] =
     &["api", "data", "import", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
 
@@ -229,8 +237,8 @@ fn only_the_listed_modules_handle_json() {
     }
 }
 
-/// A field of the scenario that is one spelling among others, and who may read it: those who declare, check, build, edit or
-/// resolve it. Analyses ask `scenario::effects`.
+/// Scenario fields that are only one of several ways to express something, each with the modules that may read it:
+/// those that declare, check, build, edit or resolve it. Analyses use `scenario::effects` instead.
 const SPELLINGS: &[(&str, &[&str])] = &[
     (
         ".mix",
@@ -243,7 +251,7 @@ const SPELLINGS: &[(&str, &[&str])] = &[
         ],
     ),
     (".trace_contents", &["scenario/files"]),
-    // `fit` copies the steps of normal operation as they are written, and a drill is the same if it was asked for as long.
+    // `fit` copies the steps of normal operation verbatim, and drills are compared by their requested duration.
     (
         "step.for_",
         &[
@@ -276,7 +284,7 @@ fn analyses_use_scenario_effects_and_not_the_raw_fields() {
 
 #[test]
 fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter() {
-    // The compiler finds each use, also that of a method or through an alias.
+    // The compiler finds every use, including method calls and uses through an alias.
     assert!(read("src/lib.rs").contains("#![cfg_attr(test, deny(deprecated))]"));
     assert!(
         read("src/released.rs")
@@ -285,20 +293,20 @@ fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter()
             .1
             .contains("]\npub(crate) mod adapter;")
     );
-    let with = |words: &str| {
-        let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(words));
+    let files_containing = |text: &str| {
+        let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(text));
         files
             .map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/"))
             .collect::<Vec<_>>()
     };
-    assert_eq!(with("allow(deprecated"), ["released.rs", "results/journal/formats_to_13.rs"]);
-    assert!(with("expect(deprecated").is_empty());
-    assert_eq!([with("for:bound"), with("is:rough")], [["released/adapter/facts.rs"]; 2]);
-    assert_eq!(with("starts_with(\"not tested"), ["results/legacy_text.rs"]);
+    assert_eq!(files_containing("allow(deprecated"), ["released.rs", "results/journal/formats_to_13.rs"]);
+    assert!(files_containing("expect(deprecated").is_empty());
+    assert_eq!([files_containing("for:bound"), files_containing("is:rough")], [["released/adapter/facts.rs"]; 2]);
+    assert_eq!(files_containing("starts_with(\"not tested"), ["results/legacy_text.rs"]);
 }
 
-/// What the views of runs and sweeps may name: stored values, the vocabulary of metrics, wording, and drawing. Scenarios,
-/// configurations and runs are not among them.
+/// What the views of runs and sweeps may import: stored values, metric definitions, formatting and plotting. Scenarios,
+/// configurations and runs are excluded.
 const STORED: &[&str] = &[
     "campaign::Status",
     "campaign::advice::answer::",
@@ -365,24 +373,24 @@ fn the_views_of_runs_and_sweeps_get_only_stored_results() {
     files.extend(
         ["terminal", "form", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))),
     );
-    // `nines` makes no runs.
+    // `nines` produces no runs.
     files.retain(|file| !file.to_string_lossy().contains("nines"));
     assert!(files.len() > 20, "the test reads the views: {} files found", files.len());
-    let mut wrong = Vec::new();
+    let mut violations = Vec::new();
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for (number, line) in code.lines().enumerate() {
             let mut paths = line.split("//").next().unwrap_or("").split("crate::").skip(1);
             if paths.any(|path| path.contains("of_run::") || !STORED.iter().any(|allowed| path.starts_with(allowed))) {
-                wrong.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
+                violations.push(format!("{}:{}: {}", file.display(), number + 1, line.trim()));
             }
         }
     }
-    assert!(wrong.is_empty(), "store it in `results::summary`, and show that:\n{}", wrong.join("\n"));
+    assert!(violations.is_empty(), "store it in `results::summary`, and show that:\n{}", violations.join("\n"));
 }
 
-/// The ways to the numbers of single runs and to the rows of a sweep's tables, from which a view could compute its own.
+/// Accessors for per-run numbers and raw sweep table rows, from which a view could compute its own statistics.
 const ROWS: &[&str] = &[
     ".runs.rows(",
     ".runs.header(",
@@ -403,23 +411,26 @@ const ROWS: &[&str] = &[
 fn views_and_rankings_read_cells_and_distributions() {
     let mut files = rust_files_below("src/view");
     files.extend(["ranking.rs", "answer.rs"].map(|file| root().join("src/campaign/advice").join(file)));
-    let found = |file: &Path, words: &[&str]| {
+    let find_uses = |file: &Path, patterns: &[&str]| {
         // A chain of calls may span lines.
         let code: String = read(file).lines().map(|line| line.split("//").next().unwrap().trim()).collect();
         let code = code.split("#[cfg(test)]mod tests").next().unwrap().to_owned();
-        words
+        patterns
             .iter()
-            .filter(|one| code.contains(*one))
-            .map(|one| format!("{}: {one}", file.display()))
+            .filter(|pattern| code.contains(*pattern))
+            .map(|pattern| format!("{}: {pattern}", file.display()))
             .collect::<Vec<_>>()
     };
-    let wrong: Vec<_> = files.iter().flat_map(|file| found(file, ROWS)).collect();
-    assert!(wrong.is_empty(), "ask `results::numbers` for a cell:\n{}", wrong.join("\n"));
-    assert!(found(Path::new("src/results/numbers/tables.rs"), ROWS).len() > 2, "the test finds them where they belong");
-    // A script would need the columns of the files to choose a statistic.
+    let violations: Vec<_> = files.iter().flat_map(|file| find_uses(file, ROWS)).collect();
+    assert!(violations.is_empty(), "ask `results::numbers` for a cell:\n{}", violations.join("\n"));
+    assert!(
+        find_uses(Path::new("src/results/numbers/tables.rs"), ROWS).len() > 2,
+        "the test finds them where they belong"
+    );
+    // To choose a statistic itself, a script would need these columns of the result files.
     for script in ["page.js", "chooser.js", "numbers.js"] {
         let columns = ["pooled.", "latency_ok", "DATA.tables", ".average"];
-        assert_eq!(found(&Path::new("src/view/page").join(script), &columns), [""; 0]);
+        assert_eq!(find_uses(&Path::new("src/view/page").join(script), &columns), [""; 0]);
     }
 }
 
@@ -448,7 +459,7 @@ fn every_file_of_tests_is_part_of_the_suite() {
     }
 }
 
-/// With the source that callers get, each leg of each run would copy and sort the samples of its delay.
+/// With the source that `source()` returns to callers, every leg of every run would copy and sort its delay samples.
 #[test]
 fn api_commands_load_through_the_source_that_shares_delay_samples() {
     for path in crate::common::rust_files_below("src/api") {

@@ -1,4 +1,4 @@
-//! The rules of the repository itself: layers, words, and a manual that is true.
+//! Tests the repository's own rules: module layering, naming and wording, and the accuracy of the manual.
 
 mod import_cycles;
 mod layers;

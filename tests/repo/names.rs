@@ -1,22 +1,23 @@
-//! The code speaks the language of the field: retired names stay only as aliases, and comments name their subject.
+//! Checks source conventions: retired names occur only as aliases, comments name their subject, and only the command
+//! line has thread-local state.
 
 use std::path::PathBuf;
 
 use crate::common::{read, rust_files_below};
 
-/// Names that no identifier may have. The `released.rs` of each crate has the new names of the public ones.
+/// Names that no identifier may have. Each crate's `released.rs` maps the public ones to their new names.
 const RETIRED: &str = "Cells Commons Conversation Course Detail EndSet Extent Folded Ghost Ink LIVES_MAX Look Luck Mark \
                        Moment Played Profile ProfileId Standing Way Wish Witness Wrong calm commons conversation \
                        conversations gainer ghost ink lives luck mishap mishaps on_time wish";
 
-/// Names that variants may have, mostly released ones. No type of such a name may be declared or imported.
+/// Names that are allowed for variants, mostly released ones, but not for declared or imported types.
 const RETIRED_FOR_TYPES: &str = "Asked Marks Middle Note Own Wake Whole World";
 
 fn sources() -> impl Iterator<Item = PathBuf> {
     ["src", "python/src", "wasm/src", "benches", "tests"].into_iter().flat_map(rust_files_below)
 }
 
-/// Rust without its comments and strings.
+/// Returns Rust source without its comments and string literals.
 fn code(source: &str) -> String {
     let source = source.replace(r"\\", "").replace("'\"'", "");
     let mut code = String::new();
@@ -67,10 +68,12 @@ fn the_name_scanner_ignores_comments_and_strings() {
 
 #[test]
 fn retired_names_occur_only_as_aliases() {
-    let of_aliases = ["released.rs", "released/api.rs", "compat/old_paths.rs"];
-    let is_of_adapter = |file: &std::path::Path| file.parent().is_some_and(|it| it.ends_with("released/adapter"));
-    let files = sources().filter(|file| !of_aliases.iter().any(|end| file.ends_with(end)) && !is_of_adapter(file));
-    let found: Vec<_> = files.map(|file| (retired_names(&read(&file)), file)).filter(|one| !one.0.is_empty()).collect();
+    let alias_files = ["released.rs", "released/api.rs", "compat/old_paths.rs"];
+    let is_in_adapter =
+        |file: &std::path::Path| file.parent().is_some_and(|parent| parent.ends_with("released/adapter"));
+    let files = sources().filter(|file| !alias_files.iter().any(|end| file.ends_with(end)) && !is_in_adapter(file));
+    let found: Vec<_> =
+        files.map(|file| (retired_names(&read(&file)), file)).filter(|entry| !entry.0.is_empty()).collect();
     assert!(found.is_empty(), "{found:?}");
 }
 
@@ -80,7 +83,7 @@ fn no_comment_begins_with_the_words_the_same() {
     assert!(found.is_empty(), "a comment begins with \"The same\"; name its subject: {found:?}");
 }
 
-/// Clippy bans it too, but a crate can ask for an exception.
+/// Clippy also bans `thread_local!`, but a crate can opt out of the lint.
 #[test]
 fn no_state_is_local_to_a_thread_below_the_command_line() {
     let mut found: Vec<_> =

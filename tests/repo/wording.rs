@@ -1,4 +1,4 @@
-//! What users read is in the words of the field: help, the schema, the output of the examples, and the manual.
+//! Checks that user-facing text uses standard terminology: help, the schema, example output and the manual.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::common::{entries, folder, json_files, json_files_below, one_line, printed, read, read_json, root};
 
-/// Phrases that readers do not understand, each with what to write instead.
+/// Phrases that readers do not understand, each with its replacement.
 const PHRASES: &[(&str, &str)] = &[
     ("plays #", "runs, simulates"),
     ("plays them", "runs them"),
@@ -41,11 +41,11 @@ const PHRASES: &[(&str, &str)] = &[
     ("nothing to measure", "no data"),
 ];
 
-/// What the program counts. `1` before one of these is a wrong plural.
+/// Plural nouns that the program prints after a count, and that must not follow `1`.
 const COUNTED: &str = "changes columns events expectations faults hints keys members messages nodes operations points \
                        ranges reads replicas requests runs seeds sessions settings siblings steps times trials writes";
 
-/// Whether a word is this part of a phrase. `#` is any number, and capitals must match.
+/// Returns whether `word` matches one word of a phrase. `#` matches any number, and capitals in `part` must match.
 fn is(word: &str, part: &str) -> bool {
     match part {
         "#" => word.starts_with(|c: char| c.is_ascii_digit()),
@@ -54,12 +54,11 @@ fn is(word: &str, part: &str) -> bool {
     }
 }
 
-/// A word without its surrounding punctuation.
 fn bare(word: &str) -> &str {
     word.trim_matches(|c: char| !c.is_alphanumeric())
 }
 
-/// What is wrong with the wording of a text. Names in backticks are what users type, and may be anything.
+/// Returns the wording errors in `text`. Names in backticks are exempt, because users type them.
 fn faults(text: &str) -> Vec<String> {
     // A seeded bug "returns the first value", which is plain English.
     let prose = text.replace("```", "").replace("returns the first value", "");
@@ -70,19 +69,22 @@ fn faults(text: &str) -> Vec<String> {
     let first_words = PHRASES.iter().filter_map(|(phrase, _)| phrase.split(' ').next());
     let first_words = BTreeSet::from_iter(first_words.map(|word| bare(word).to_lowercase()));
     let mut found = Vec::new();
-    for (at, word) in words.iter().enumerate() {
-        let rest = &words[at..];
+    for (index, word) in words.iter().enumerate() {
+        let rest = &words[index..];
         let mut report = |advice: &str| {
-            found.push(format!("\"{}\": {advice}", words[at.saturating_sub(3)..words.len().min(at + 6)].join(" ")));
+            found.push(format!(
+                "\"{}\": {advice}",
+                words[index.saturating_sub(3)..words.len().min(index + 6)].join(" ")
+            ));
         };
         let may_begin_phrase = is(word, "#") || first_words.contains(&bare(word).to_lowercase());
-        for (phrase, instead) in if may_begin_phrase { PHRASES } else { &[] } {
-            if phrase.split(' ').enumerate().all(|(place, part)| rest.get(place).is_some_and(|word| is(word, part))) {
-                report(&format!("write {instead:?}, not {phrase:?}"));
+        for (phrase, replacement) in if may_begin_phrase { PHRASES } else { &[] } {
+            if phrase.split(' ').enumerate().all(|(offset, part)| rest.get(offset).is_some_and(|word| is(word, part))) {
+                report(&format!("write {replacement:?}, not {phrase:?}"));
             }
         }
         let noun = rest.iter().skip(1).find(|word| !["acknowledged", "failed", "lost", "more", "stale"].contains(word));
-        let is_count = word.trim_start_matches('(') == "1" && !(at > 0 && ["=", "to"].contains(&words[at - 1]));
+        let is_count = word.trim_start_matches('(') == "1" && !(index > 0 && ["=", "to"].contains(&words[index - 1]));
         if is_count && noun.is_some_and(|noun| COUNTED.split(' ').any(|plural| is(noun, plural))) {
             report("one is singular");
         }
@@ -104,7 +106,8 @@ fn assert_plain(texts: impl IntoIterator<Item = (String, String)>) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// What each command prints. Tables are read row by row, or a cell would count the words of the next row.
+/// Runs each command and returns its output. Table cells are separated, so that a number is not mistaken for the count
+/// of the words that follow it.
 fn outputs(commands: impl IntoIterator<Item = String>) -> Vec<(String, String)> {
     let folder = folder(&[]);
     let output = |command: String| {

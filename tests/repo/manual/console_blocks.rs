@@ -1,13 +1,14 @@
-//! The commands that pages show, with what they print.
+//! Runs the commands shown in the manual, and compares or regenerates their output.
 //!
-//! In a `console` block a command stands behind `$ `, and below it what it writes to standard output. The commands of a
-//! page run one after another in a folder of its own. It has `scenarios/` if the page says `cargo run`, as only a clone can.
-//! The results of such a page stay in `README_RESULTS`, if that names a folder.
-//! `…` stands for the rest of a line or for something within it, alone on a line for any lines. A comment before a block
-//! says more:
+//! In a `console` block, each command follows `$ `, with its standard output below it. A page's commands run in order
+//! in a separate folder. If the page uses `cargo run`, which implies a clone, the folder has `scenarios/`, and its
+//! results are kept in `README_RESULTS` if that names a folder.
+//!
+//! `…` matches any text within or at the end of a line. Alone on a line, it matches any number of lines. A comment
+//! before a block changes how it is treated:
 //!
 //! - `<!-- file: shop.json -->`: the block is a file in that folder;
-//! - `<!-- release -->`: its commands take long, so they run only where `DYNAMO_SIM` names a release build.
+//! - `<!-- release -->`: the commands are slow, so they run only if `DYNAMO_SIM` names a release build.
 
 use std::ops::Range;
 #[cfg(unix)]
@@ -19,7 +20,7 @@ use std::process::Command;
 
 use crate::common::{folder, other_build, root, tested_program};
 
-/// A fenced block of a page: its language, the comment before it, and where its text stands.
+/// A fenced code block: its language, the preceding comment, its text and its byte offset in the page.
 pub struct Block<'a> {
     pub language: &'a str,
     pub comment: &'a str,
@@ -28,35 +29,35 @@ pub struct Block<'a> {
 }
 
 pub fn blocks(page: &str) -> Vec<Block<'_>> {
-    let (mut found, mut open, mut comment, mut at) = (Vec::new(), None, "", 0);
+    let (mut found, mut open, mut comment, mut offset) = (Vec::new(), None, "", 0);
     for line in page.split_inclusive('\n') {
-        let end = at + line.len();
+        let end = offset + line.len();
         match (line.strip_prefix("```"), open) {
             (Some(language), None) => open = Some((language.trim(), end)),
             (Some(_), Some((language, begin))) => {
-                found.push(Block { language, comment, text: &page[begin..at], begin });
+                found.push(Block { language, comment, text: &page[begin..offset], begin });
                 (open, comment) = (None, "");
             }
             (None, None) if !line.trim().is_empty() => comment = line.trim(),
             (None, _) => {}
         }
-        at = end;
+        offset = end;
     }
     found
 }
 
-/// A command of a block, and where the page has its output.
+/// Returns each command in a block, with the byte range of its output in the page.
 fn commands<'a>(block: &Block<'a>) -> Vec<(&'a str, Range<usize>)> {
     let mut found: Vec<(&str, Range<usize>)> = Vec::new();
-    let mut at = block.begin;
+    let mut offset = block.begin;
     for line in block.text.split_inclusive('\n') {
-        let end = at + line.len();
+        let end = offset + line.len();
         match (line.strip_prefix("$ "), found.last_mut()) {
             (Some(command), _) => found.push((command.trim_end(), end..end)),
             (None, Some((_, shown))) => shown.end = end,
             (None, None) => panic!("a console block begins with a command: {line}"),
         }
-        at = end;
+        offset = end;
     }
     found
 }
@@ -69,13 +70,13 @@ fn printed(command: &str, folder: &Path) -> String {
     let command = command.replace("cargo run --release -- ", "dynamo-sim ").replace("cargo run -- ", "dynamo-sim ");
     let run = Command::new("sh").args(["-c", &command]).env("PATH", path).current_dir(folder).output();
     let run = run.expect("a shell starts");
-    // 1 and 3 are verdicts, all others mean that the command is wrong.
-    let said = String::from_utf8_lossy(&run.stderr);
-    assert!(matches!(run.status.code(), Some(0 | 1 | 3)), "{command}: {}\n{said}", run.status);
+    // 1 and 3 are verdicts. Any other nonzero status means that the command is wrong.
+    let stderr = String::from_utf8_lossy(&run.stderr);
+    assert!(matches!(run.status.code(), Some(0 | 1 | 3)), "{command}: {}\n{stderr}", run.status);
     String::from_utf8(run.stdout).expect("it prints text")
 }
 
-/// Runs the commands of a page. What it shows and is not printed any more comes back, as the page would show it now.
+/// Runs the commands of a page, and returns the byte range and replacement text of each outdated output.
 pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
     let is_release = other_build().is_some();
     let folder = folder(&[]);
@@ -94,15 +95,18 @@ pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
         if block.language != "console" || block.comment == "<!-- release -->" && !is_release {
             continue;
         }
-        for (command, place) in commands(&block) {
+        for (command, range) in commands(&block) {
             let printed = printed(command, folder.path());
             let printed: Vec<&str> = printed.trim_end().lines().map(str::trim_end).collect();
-            let shown: Vec<&str> = page[place.clone()].trim_end().lines().collect();
-            // A command whose output is left out is shown for what it writes.
+            let shown: Vec<&str> = page[range.clone()].trim_end().lines().collect();
+            // A command without output in the page is shown only for the files it writes.
             if !shown.is_empty() && !shows(&shown, &printed) {
-                let now = renewed(&shown, &printed);
-                assert!(shows(&now.lines().collect::<Vec<_>>(), &printed), "{command}: cannot be renewed as\n{now}");
-                differences.push((place, now));
+                let updated = renewed(&shown, &printed);
+                assert!(
+                    shows(&updated.lines().collect::<Vec<_>>(), &printed),
+                    "{command}: cannot be renewed as\n{updated}"
+                );
+                differences.push((range, updated));
             }
         }
     }
@@ -111,7 +115,7 @@ pub fn differences(page: &str) -> Vec<(Range<usize>, String)> {
 
 const LEFT_OUT: &str = "…";
 
-/// Whether a line is the one shown.
+/// Returns whether `line` matches the pattern `shown`, which may contain ellipses.
 fn fits(shown: &str, line: &str) -> bool {
     let Some((shown, end)) = shown.rsplit_once(LEFT_OUT) else { return shown == line };
     let mut parts = shown.split(LEFT_OUT);
@@ -123,7 +127,7 @@ fn fits(shown: &str, line: &str) -> bool {
     rest.ends_with(end)
 }
 
-/// Whether these are the lines shown.
+/// Returns whether the printed lines match the lines shown in the page.
 fn shows(shown: &[&str], printed: &[&str]) -> bool {
     match shown.split_first() {
         None => printed.is_empty(),
@@ -134,23 +138,23 @@ fn shows(shown: &[&str], printed: &[&str]) -> bool {
     }
 }
 
-/// How much a line that is printed now looks like one that was shown; 0: it is another one.
+/// Scores the similarity of a printed line to a line in the page. 0 means that they are unrelated.
 fn likeness(shown: &str, line: &str) -> u32 {
     let words = |line: &str| line.replace(|c: char| !c.is_alphabetic() && c != ' ', "");
-    let (was, is) = (words(shown), words(line));
-    let same_start = was.split_whitespace().next() == is.split_whitespace().next();
+    let (old, new) = (words(shown), words(line));
+    let same_start = old.split_whitespace().next() == new.split_whitespace().next();
     match shown {
         LEFT_OUT => 0,
         "" => u32::from(line.is_empty()),
         _ if fits(shown, line) => 8,
-        _ if was.split_whitespace().eq(is.split_whitespace()) => 4,
+        _ if old.split_whitespace().eq(new.split_whitespace()) => 4,
         _ => 2 * u32::from(same_start),
     }
 }
 
-/// What is printed now, with the same lines left out and cut where they were cut.
+/// Returns the current output, with the same lines elided and truncated as in the page.
 fn renewed(shown: &[&str], printed: &[&str]) -> String {
-    // The best pairing of what follows line i shown and line j printed.
+    // `best[i][j]` is the score of the best alignment of `shown[i..]` and `printed[j..]`.
     let mut best = vec![vec![0; printed.len() + 1]; shown.len() + 1];
     for i in (0..shown.len()).rev() {
         for j in (0..printed.len()).rev() {
@@ -191,7 +195,7 @@ fn cut_alike(shown: &str, line: &str) -> String {
         Some((begin, _)) => {
             let length = begin.chars().count();
             let mut text: String = line.chars().take(length).collect();
-            // A number that has grown is not cut in two.
+            // Don't truncate in the middle of a number that has grown.
             if begin.ends_with(' ') && !text.ends_with(' ') {
                 text.extend(line.chars().skip(length).take_while(|&c| c != ' ').chain([' ']));
             }

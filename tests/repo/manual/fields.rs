@@ -1,4 +1,4 @@
-//! The field tables of `docs/reference/` agree with the schema.
+//! Checks that the field tables in `docs/reference/` agree with the schema.
 //!
 //! A comment `<!-- fields: Get Put -->` above a table names definitions of the schema. The first cell of each row is a
 //! path below at least one of them, and the third cell has the default.
@@ -27,22 +27,23 @@ fn rows(text: &str) -> Vec<Row<'_>> {
     rows
 }
 
-/// The field `name` of a type, looking through references, alternatives and lists.
-fn field<'a>(definitions: &'a Value, of: &'a Value, name: &str) -> Option<&'a Value> {
-    let referred = of["$ref"].as_str().map(|target| &definitions[target.trim_start_matches("#/$defs/")]);
-    let alternatives = of["oneOf"].as_array().into_iter().flatten();
-    let mut inner = referred.into_iter().chain(alternatives).chain(of.get("items"));
-    of["properties"].get(name).or_else(|| inner.find_map(|inner| field(definitions, inner, name)))
+/// Finds the field `name` of a type, following references, alternatives and list items.
+fn field<'a>(definitions: &'a Value, schema: &'a Value, name: &str) -> Option<&'a Value> {
+    let referred = schema["$ref"].as_str().map(|target| &definitions[target.trim_start_matches("#/$defs/")]);
+    let alternatives = schema["oneOf"].as_array().into_iter().flatten();
+    let mut inner = referred.into_iter().chain(alternatives).chain(schema.get("items"));
+    schema["properties"].get(name).or_else(|| inner.find_map(|inner| field(definitions, inner, name)))
 }
 
-/// The fields that a row describes.
+/// Returns the schema fields that a row describes.
 fn described<'a>(definitions: &'a Value, row: &Row<'_>) -> Vec<&'a Value> {
-    let below =
-        |title: &str| row.path.split('.').try_fold(&definitions[title], |of, name| field(definitions, of, name));
+    let below = |title: &str| {
+        row.path.split('.').try_fold(&definitions[title], |schema, name| field(definitions, schema, name))
+    };
     row.definitions.split(' ').filter_map(below).collect()
 }
 
-/// Every field that is declared in `schema`, with its path.
+/// Collects every field declared in `schema`, with its path.
 fn declared<'a>(schema: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}.{name}");
@@ -64,7 +65,7 @@ fn every_field_of_the_schema_has_a_row() {
         declared(definition, title, &mut fields);
     }
     assert!(fields.len() > 400, "the schema has {} fields", fields.len());
-    // By address, because different fields can have equal descriptions.
+    // Compare by address, because different fields can have equal schemas.
     fields.retain(|(_, field)| !documented.iter().any(|known| std::ptr::eq(*known, *field)));
     let missing: Vec<String> = fields.into_iter().map(|(path, _)| path).collect();
     assert!(missing.is_empty(), "docs/reference/ has no row for {missing:?}");

@@ -1,4 +1,4 @@
-//! Large folders have an index that names all of their entries.
+//! Checks that the index of each large folder lists all of its entries.
 
 use dynamo_sim::scenario::examples;
 
@@ -11,11 +11,12 @@ pub const FOLDERS: [&str; 4] = ["scenarios", "scripts", "tests/data", "tests/rel
 fn the_index_of_a_folder_names_each_entry() {
     for folder in FOLDERS {
         let index = page(&format!("{folder}/README.md"));
-        let names = entries(root().join(folder)).into_iter().map(|it| it.file_name().unwrap().display().to_string());
+        let names =
+            entries(root().join(folder)).into_iter().map(|path| path.file_name().unwrap().display().to_string());
         let is_named = |name: &String| {
             [format!("`{name}`"), format!("`{}/`", name.trim_end_matches(".tar.gz"))]
                 .iter()
-                .any(|it| index.contains(it))
+                .any(|pattern| index.contains(pattern))
         };
         let missing: Vec<_> =
             names.filter(|name| !name.starts_with(['.', '_']) && name != "README.md" && !is_named(name)).collect();

@@ -1,4 +1,4 @@
-//! The manual is correct: its scenarios are valid, its output is what the program prints, and its links resolve.
+//! Checks the manual: its scenarios are valid, its output matches what the program prints, and its links resolve.
 
 #![allow(
     clippy::disallowed_methods,
@@ -39,7 +39,7 @@ fn pages() -> Vec<String> {
     pages
 }
 
-/// The text of all pages of the reference.
+/// Returns the concatenated text of all pages in `docs/reference/`.
 fn reference() -> String {
     pages().iter().filter(|name| name.starts_with("docs/reference/")).map(|name| page(name)).collect()
 }
@@ -79,25 +79,25 @@ fn every_scenario_of_a_page_makes_a_run() {
 #[test]
 #[ignore = "slow, and CI runs it with a release build"]
 fn pages_show_what_the_program_prints() {
-    let renew = is_renewing();
-    let checked = |name: &String| {
+    let should_update = is_renewing();
+    let check_page = |name: &String| {
         let mut text = page(name);
         let differences = differences(&text);
-        let said = differences
+        let messages = differences
             .iter()
-            .map(|(place, now)| format!("{name} shows\n{}\nand now it is\n{now}", &text[place.clone()]));
-        let said: Vec<String> = said.collect();
-        if renew && !differences.is_empty() {
-            differences.into_iter().rev().for_each(|(place, now)| text.replace_range(place, &now));
+            .map(|(range, updated)| format!("{name} shows\n{}\nand now it is\n{updated}", &text[range.clone()]));
+        let messages: Vec<String> = messages.collect();
+        if should_update && !differences.is_empty() {
+            differences.into_iter().rev().for_each(|(range, updated)| text.replace_range(range, &updated));
             std::fs::write(root().join(name), text).expect("the page is written");
-            eprintln!("rewrote {} outputs in {name}", said.len());
+            eprintln!("rewrote {} outputs in {name}", messages.len());
             return Vec::new();
         }
-        said
+        messages
     };
     let pages = pages();
     let wrong: Vec<String> = std::thread::scope(|scope| {
-        let running: Vec<_> = pages.iter().map(|name| scope.spawn(move || checked(name))).collect();
+        let running: Vec<_> = pages.iter().map(|name| scope.spawn(move || check_page(name))).collect();
         running.into_iter().flat_map(|page| page.join().expect("its commands work")).collect()
     });
     assert!(
@@ -107,7 +107,7 @@ fn pages_show_what_the_program_prints() {
     );
 }
 
-/// As GitHub and rustdoc make them of a heading.
+/// Returns the anchor that GitHub and rustdoc generate for a heading.
 fn anchor(heading: &str) -> String {
     let kept = heading.trim().chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
     kept.collect::<String>().to_lowercase().replace(' ', "-")
@@ -188,7 +188,7 @@ fn every_example_says_what_it_shows() {
     }
 }
 
-/// Every field and every word that the schema knows.
+/// Collects every field name and enum value in the schema.
 fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet<String>) {
     match schema {
         serde_json::Value::Object(object) => {
@@ -196,7 +196,7 @@ fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet
             words.extend(fields.into_iter().flat_map(|fields| fields.keys().cloned()));
             let allowed = object.get("enum").and_then(|allowed| allowed.as_array());
             let allowed = allowed.into_iter().flatten().filter_map(|word| word.as_str());
-            // Paths of metrics are compared with the rows of their tables.
+            // Metric paths are checked against the rows of their tables instead.
             words.extend(allowed.filter(|word| !word.contains('.')).map(String::from));
             object.values().for_each(|value| vocabulary(value, words));
         }
@@ -207,7 +207,7 @@ fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet
 
 #[test]
 fn the_reference_has_every_field_and_every_word_of_the_format() {
-    // An expectation may name a check of the simulator too.
+    // An expectation may also name one of the simulator's self-checks.
     let reference = reference() + &page("docs/methods/self-checks.md");
     let mut words = std::collections::BTreeSet::new();
     vocabulary(&dynamo_sim::scenario::schema(), &mut words);

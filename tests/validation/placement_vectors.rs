@@ -363,7 +363,7 @@ fn equal_partitions_move_no_copies_but_those_of_the_node_that_comes_or_goes() {
                 too_much += u32::from(m.losers[..] != [NodeId(3)] || m.gainers.len() > 1);
             }
         }
-        // Each successor takes a fixed number of partitions, so occasionally a list gains a second replica.
+        // The remaining nodes take fixed shares of the partitions, so occasionally a list gains a second replica.
         assert!(
             too_much * 50 < lists,
             "{racks} racks: {too_much} of {lists} lists change by more than the one copy lost"
